@@ -12,7 +12,7 @@ x-server: &server
   stop_grace_period: 30s
   environment:
     SYNOD_QUORUM: majority
-    SYNOD_OPEN_TO_ALL: "true" # the host and other containers are other machines, and have no login
+    SYNOD_OPEN_TO_ALL: "true" # the host and other containers are other machines; a root password overrides this
     SYNOD_REPLICA: synod1:2380,synod2:2380,synod3:2380
     SYNOD_CLIENT_LISTEN: 0.0.0.0:2379
     SYNOD_PAXOS_LISTEN: 0.0.0.0:2380

@@ -268,6 +268,7 @@ function configOf(
     keepRevisions: "false",
     adminFrom: "loopback",
     openToAll: "auto",
+    openDespitePassword: "false",
     audience: "machine",
     auditLog: users === undefined ? null : "/audit.log",
     auditWrites: "true",

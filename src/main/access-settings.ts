@@ -46,7 +46,7 @@ function valuesOf(config: ServerConfig): Readonly<Record<SharedKey, Value>> {
   return {
     ...config,
     plainText: String(config.plainText || config.plainListen.some((one) => one.only !== "http" && isPublicHost(one.host))),
-    openToAll: config.openToAll === "auto" ? impliedOpening(config) : config.openToAll,
+    openToAll: openingOf(config),
     cert: onlyIf(config.selfSigned === "false", client?.cert),
     key: onlyIf(config.selfSigned === "false", client?.key),
     clientCa: client?.ca ?? null,
@@ -73,11 +73,17 @@ function valuesOf(config: ServerConfig): Readonly<Record<SharedKey, Value>> {
 }
 
 /**
- * What `open_to_all: auto` amounts to. A new member gets Synod's own settings, so it needs `true` where etcd's flags have opened this
+ * What `open_to_all` amounts to. A new member gets Synod's own settings, so it needs `true` where etcd's flags have opened this
  * server. Undefined if a CA or a root password decides instead.
  */
-function impliedOpening({ audience, clientCertificate }: ServerConfig): Value {
-  if (audience === "operators" || clientCertificate?.ca) {
+function openingOf({ openToAll, audience, clientCertificate }: ServerConfig): Value {
+  if (audience === "operators" && openToAll !== "false") {
+    return undefined;
+  }
+  if (openToAll !== "auto") {
+    return openToAll;
+  }
+  if (clientCertificate?.ca) {
     return undefined;
   }
   return audience === "everybody" ? "true" : null;

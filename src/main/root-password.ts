@@ -16,7 +16,7 @@ const AGAIN_MS = 250;
 
 const WARNINGS = {
   "users-off":
-    "Authentication is disabled: a root password counts only for a new cluster. Unless open_to_all is true, this server serves only holders of the secret. Run `synod user add root` and `synod auth enable` with --secret-file, or remove the setting.",
+    "Authentication is disabled: a root password counts only for a new cluster. Unless open_to_all and open_despite_password are true, this server serves only holders of the secret. Run `synod user add root` and `synod auth enable` with --secret-file, or remove the setting.",
   "root-password-unused":
     "The root password of this server's settings is not root's: the cluster was bootstrapped with another, or it was changed since. Correct or remove the setting; `synod user passwd root` sets a new one.",
   "root-password-spaces":

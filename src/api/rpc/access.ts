@@ -132,7 +132,7 @@ const OWN_MACHINE = "its own machine (under podman or Kubernetes, only callers a
 /** Whom a server without users serves, and how others get in. For its refusals and its log. */
 export const CLOSED = {
   machine: `this server serves only ${OWN_MACHINE} and ${SECRET_HOLDERS}. To let others log in, run \`synod user add root\` and \`synod auth enable\` there, or with --secret-file. To admit them by certificates, set cert, key and client_ca. To serve everybody, ${TO_OPEN}.`,
-  operators: `this server, which has a root password, serves only ${SECRET_HOLDERS}. That password counts only for a new cluster: run \`synod user add root\` and \`synod auth enable\` with --secret-file. To do without authentication, remove the password from the settings, or ${TO_OPEN}.`,
+  operators: `this server, which has a root password, serves only ${SECRET_HOLDERS}. That password counts only for a new cluster: run \`synod user add root\` and \`synod auth enable\` with --secret-file. To do without authentication, remove the password from the settings. To keep it and serve everybody, ${TO_OPEN} and --open-despite-password true.`,
 } as const;
 
 /** Why `caller` is not served while users are off. `isKnown`: the server has the cluster's data, and so its users. */

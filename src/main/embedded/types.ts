@@ -122,8 +122,10 @@ export type ClusterOptions = {
   readonly bumpRevision?: number;
   /** After etcd's own etcdutl, without bump_revision: make no step, as a mirror needs. */
   readonly keepRevisions?: boolean;
-  /** Whether other machines are served while authentication is disabled; auto: only with `clientCa`, and without a root password. */
+  /** Whether other machines are served while authentication is disabled; auto: only with `clientCa`. A root password overrides it. */
   readonly openToAll?: boolean | "auto";
+  /** Whether `openToAll: true` holds beside a root password. */
+  readonly openDespitePassword?: boolean;
   /** Whether a client without a token is the user that its certificate names. */
   readonly certUsers?: boolean;
   /** Whether etcd's MemberList needs no login while authentication is enabled, for older Patroni. */

@@ -54,15 +54,18 @@ export function checkLayers(layers: readonly RawSettings[], merged: RawSettings)
   }
 }
 
-type Protection = Pick<ScalarSettings, "openToAll"> & Pick<ServerConfig, "rootPassword" | "rootPasswordFile" | "clientCertificate">;
+type Protection = Pick<ScalarSettings, "openToAll" | "openDespitePassword"> &
+  Pick<ServerConfig, "rootPassword" | "rootPasswordFile" | "clientCertificate">;
 
 /** Whom a server serves while users are off. The clients of a server with etcd's flags have no login, so that one stays open. */
 export function audienceOf(config: Protection, hasEtcdFlags: boolean): ServerConfig["audience"] {
-  const { openToAll, rootPassword, rootPasswordFile, clientCertificate } = config;
-  if (openToAll === "true") {
+  const { openToAll, openDespitePassword, rootPassword, rootPasswordFile, clientCertificate } = config;
+  const hasPassword = (rootPassword ?? rootPasswordFile) !== null;
+  // Whoever adds a password wants the store closed, and may have overlooked an older `open_to_all`.
+  if (openToAll === "true" && (!hasPassword || openDespitePassword === "true")) {
     return "everybody";
   }
-  if ((rootPassword ?? rootPasswordFile) !== null) {
+  if (hasPassword) {
     return "operators";
   }
   return openToAll === "auto" && (hasEtcdFlags || typeof clientCertificate?.ca === "string") ? "everybody" : "machine";

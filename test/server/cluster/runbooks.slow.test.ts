@@ -153,7 +153,13 @@ test("restored on each member with a bump of 0, a backup gives one cluster with 
   await Promise.all([a.restore("--bump-revision=0"), c.restore("--bump-revision=0")]);
   a.start([a], "--force-new-cluster"); // the list of the restore beats both
   writeFileSync(join(folder, "password"), "unused");
-  c.start(ALL, "--initial-cluster-state=existing", `--root-password-file=${join(folder, "password")}`, "--open-to-all=true");
+  c.start(
+    ALL,
+    "--initial-cluster-state=existing",
+    `--root-password-file=${join(folder, "password")}`,
+    "--open-to-all=true",
+    "--open-despite-password=true",
+  );
   await c.logs(/root password is not used.* Authentication is disabled/);
   assert.equal((await b.put("Oslo")).header.revision, "4");
   assert.deepEqual(await Promise.all([a.get("2"), b.get("3"), c.get()]), ["Rome", "Paris", "Oslo"]);

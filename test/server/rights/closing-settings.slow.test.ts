@@ -261,18 +261,21 @@ test("an empty root password stops only a server without data, unless ALLOW_NONE
   }
 });
 
-test("a late root password admits only the secret, until users are on or open_to_all is set", async (t) => {
+test("a late root password admits only the secret, also beside open_to_all, until users are on", async (t) => {
   const { host, client, asEtcd } = await machine(t);
-  for (const variables of ["", "ETCD_ROOT_PASSWORD=late SYNOD_OPEN_TO_ALL=true"]) {
+  for (const variables of ["", "ETCD_ROOT_PASSWORD=late SYNOD_OPEN_TO_ALL=true SYNOD_OPEN_DESPITE_PASSWORD=true"]) {
     await host.serve(`env ${variables} ${asEtcd}`);
     await host.run("synod put city Paris");
     await host.stop();
   }
   await host.serve(`env ETCD_ROOT_PASSWORD=late ${asEtcd}`);
+  match((await host.attempt("synod put city Rome")).stderr, /has a root password/);
+  await host.stop();
+  await host.serve(`env ETCD_ROOT_PASSWORD=late SYNOD_OPEN_TO_ALL=true ${asEtcd}`);
   const stranger = new Visitor(client);
   t.after(() => stranger.close());
   const read = async (): Promise<string> => (await stranger.grpc(KV.method.range, { key: bytes("city") })).text;
-  match(await read(), /has a root password.*--secret-file.*--open-to-all true/);
+  match(await read(), /has a root password.*--secret-file.*--open-to-all true.*--open-despite-password true/);
   match((await host.attempt("synod user add root:mine")).stderr, /has a root password/);
   await host.run("synod user add root:late --secret-file secret; synod auth enable --secret-file secret");
   equal(await host.run("synod get city --print-value-only --user root:late"), "Paris\n");

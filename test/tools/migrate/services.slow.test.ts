@@ -176,7 +176,7 @@ test("a variable that is removed for check lets the move pass, and verify finds 
   const withUnit = install(one, {
     file: { ...tls, ...CA },
     variables: http,
-    own: { ETCD_BACKUP_KEY: "hidden", ETCD_ROOT_PASSWORD: "hidden", SYNOD_OPEN_TO_ALL: "true" },
+    own: { ETCD_BACKUP_KEY: "hidden", ETCD_ROOT_PASSWORD: "hidden", SYNOD_OPEN_TO_ALL: "true", SYNOD_OPEN_DESPITE_PASSWORD: "true" },
   });
   await serve(one, withUnit("etcd"), "good revoked");
   await one.run("etcdctl put a 1");

@@ -289,8 +289,9 @@ export const SETTING_TABLE = {
     "cluster",
     ["auto", "true", "false"],
     "auto",
-    "whether other machines are served while authentication is off; auto: with client_ca or etcd's flags, and no root password",
+    "whether other machines are served while authentication is off; auto: with client_ca or etcd's flags; a root password overrides it",
   ),
+  openDespitePassword: choice("own", ["true", "false"], "false", "whether open_to_all: true holds beside a root password"),
   bcryptCost: number("cluster", "count", [4, 10, 31], "cost of new password hashes; each step doubles the time of a login"),
   tokenTtlMs: number(
     "cluster",

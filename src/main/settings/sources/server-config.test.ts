@@ -84,6 +84,7 @@ test("defaults", () => {
     keepRevisions: "false",
     adminFrom: "loopback",
     openToAll: "auto",
+    openDespitePassword: "false",
     audience: "machine",
     emptyRootPassword: undefined,
     isPlainTextChosen: false,
