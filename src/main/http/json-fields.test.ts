@@ -1,7 +1,7 @@
 /** JSON requests against protobuf-es, for every request of our proto files: valid ones in all their forms, and damaged ones. */
 import { deepEqual, equal, ok, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { type DescMessage, fromJson, type JsonObject, type JsonValue, toBinary, toJson } from "@bufbuild/protobuf";
+import { type DescMessage, fromJson, type JsonObject, type JsonValue, ScalarType, toBinary, toJson } from "@bufbuild/protobuf";
 import { PutRequestSchema } from "../../api/gen/etcd/rpc_pb.js";
 import { FILES } from "../../api/rpc/catalog.js";
 import { pick, randomMessage } from "../../api/testing/random-message.js";
@@ -16,9 +16,13 @@ const REQUESTS = [...new Set(FILES.flatMap(({ services }) => services.flatMap(({
 /** None has a space or inner padding, which only we refuse as base64. */
 const ODD_VALUES: readonly JsonValue[] = [
   ...[0, 1, -1, 1.5, 7, 2 ** 31, 2 ** 32, 1e21, true, false],
-  ...["", "0", "007", "-1", "0x10", "1e3", "1.0", "9223372036854775807", "9223372036854775808", "18446744073709551616"],
-  ...["true", "EQUAL", "NOPUT", "a", "YQ", "YQ=", "Y\nQ==", "YQ!A", "Y\u0141==", "\ud800"],
-  ...[[], [null], [1], ["YQ=="], [[]], [{}], {}],
+  ...["0", "-1", "9223372036854775807", "9223372036854775808", "18446744073709551616"],
+  ...[[], [null], [1], [[]], [{}], {}],
+];
+/** Not for whole numbers, which the library reads otherwise than etcd. `json.test.ts` has those. */
+const ODD_TEXTS: readonly JsonValue[] = [
+  ...["", "007", "0x10", "1e3", "1.0", "true", "EQUAL", "NOPUT", "a", "YQ", "YQ=", "Y\nQ==", "YQ!A", "Y\u0141==", "\ud800"],
+  ["YQ=="],
 ];
 
 function randomJson(prng: Prng, schema: DescMessage): JsonObject {
@@ -38,7 +42,8 @@ function damage(prng: Prng, schema: DescMessage, json: JsonObject): void {
   if (field.message !== undefined && field.message.fields.length > 0 && inner !== undefined && nextChance(prng, 0.8)) {
     damage(prng, field.message, inner as JsonObject);
   } else {
-    json[pick(prng, [field.name, field.jsonName])] = pick(prng, ODD_VALUES);
+    const isInteger = field.scalar !== undefined && ScalarType[field.scalar].includes("INT");
+    json[pick(prng, [field.name, field.jsonName])] = pick(prng, isInteger ? ODD_VALUES : [...ODD_VALUES, ...ODD_TEXTS]);
   }
 }
 

@@ -7,8 +7,10 @@ import { type DescMessage, fromJson, type JsonObject, type JsonValue } from "@bu
 import { type Field, layoutOf, type Message } from "../../api/rpc/codec/layout.js";
 import { MessageWriter } from "../../api/rpc/codec/message-writer.js";
 import { checkName } from "../../api/rpc/request-bounds.js";
+import { wholeNumberOf } from "./json-number.js";
 
-const DIGITS = /^\d{1,19}$/;
+const DIGITS = /^(0|[1-9]\d{0,18})$/;
+const INTEGER_TYPE = /int(32|64)$/;
 const INT64_MAX = 2n ** 63n - 1n;
 /** Node would decode the low byte of such a character as base64. */
 const WIDE_CHARACTER = /[\u0100-\uffff]/;
@@ -124,11 +126,20 @@ function writeRare(writer: MessageWriter, field: Field, key: string, json: JsonV
     if (field.type === "bytes") {
       return base64Digits(one, key);
     }
-    checkName(key, one.length); // also digits: reading a million takes half a second
-    return one;
+    checkName(key, one.length);
+    return INTEGER_TYPE.test(field.type) && field.descriptor.enum === undefined ? integerDigits(one, field) : one;
   };
   const message: Message = fromJson(field.descriptor.parent, { [key]: Array.isArray(json) ? json.map(check) : check(json) });
   writer.writeField(field, message[field.property]);
+}
+
+/** protobuf-es would read "0x10" and " " as numbers, but not "1e3". */
+function integerDigits(text: string, { descriptor }: Field): string {
+  const digits = wholeNumberOf(text);
+  if (digits === undefined) {
+    throw new Error(`${descriptor} is not a whole decimal number that fits its field`);
+  }
+  return digits;
 }
 
 /**

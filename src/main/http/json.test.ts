@@ -26,6 +26,25 @@ test("64 bits keep every digit, as strings and as numbers, and text that looks l
   equal(written(wire.LeaseGrantResponseSchema, { ID: id, TTL: 20n }), `{"ID":"${id}","TTL":"20"}`);
 });
 
+test("property: a whole number is exact wherever its point and exponent put it, and a further digit is refused", () => {
+  const idOf = (text: string): bigint => read(wire.LeaseGrantRequestSchema, `{"ID":${text}}`).ID;
+  const cases = [fc.bigInt({ min: 1n, max: 2n ** 63n - 1n }), fc.nat(18), fc.constantFrom("", "-"), fc.constantFrom("", '"')] as const;
+  fc.assert(
+    fc.property(...cases, (id, draw, sign, quote) => {
+      const digits = String(id);
+      const point = 1 + (draw % digits.length);
+      const spelt = (end: string): string =>
+        `${quote}${sign}${digits.slice(0, point)}.${digits.slice(point)}${end}e${digits.length - point}${quote}`;
+      equal(idOf(spelt("0")), BigInt(sign + digits));
+      throws(() => idOf(spelt("000000000000000000001")), /ID is not a whole decimal number/);
+    }),
+  );
+  for (const text of ['""', '" "', '"007"', '"0x10"', '"+5"', '"1e999999999"', "1e-400"]) {
+    throws(() => idOf(text), /ID is not a whole decimal number/, text);
+  }
+  throws(() => read(wire.AuthenticateRequestSchema, '{"name":1e3}'), /expected string/);
+});
+
 test("unknown fields are ignored at every depth; an unknown name of a value is not", () => {
   const body = (result: string): string =>
     `{"compare":[{"target":"MOD","result":${result},"mod_revision":"13","key":"YQ==","new":{"a":1}}],"failure":[],"__proto__":[]}`;

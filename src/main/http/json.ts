@@ -2,6 +2,7 @@
 import type { DescMessage } from "@bufbuild/protobuf";
 import { quoteEnd } from "../../base/quote-end.js";
 import { bytesOfValue } from "./json-fields.js";
+import { mayBeRounded } from "./json-number.js";
 
 /** Twice what the largest transaction needs by default. Two bytes can ask for an object, and a server does nothing else while it reads. */
 const TOKENS_MAX = 20_000;
@@ -9,8 +10,6 @@ const TOKENS_MAX = 20_000;
 const TOKENS_AN_OPERATION = 40;
 /** Far more than the deepest transaction that a server takes, and far less than its stack. */
 const DEPTH_MAX = 500;
-/** A whole number that a double may not hold. As a string it is read exactly. */
-const LONG_NUMBER = /^-?[1-9]\d{15,}$/;
 /** A number, a bracket, a comma, or the first quote of a string. */
 const TOKEN = /["[\]{},]|-?\d[\d.eE+-]*/g;
 
@@ -28,7 +27,7 @@ function messageOf(schema: DescMessage, text: string): Uint8Array {
   return bytesOfValue(schema, text.trim() === "" ? {} : JSON.parse(text), text.length);
 }
 
-/** Cuts `text` after each outermost bracket, and quotes its long numbers. Throws as soon as it has seen too many tokens or levels. */
+/** Cuts `text` after each outermost bracket, and quotes the numbers that would be rounded. Throws at too many tokens or levels. */
 function valuesIn(text: string, tokensMax: number): readonly string[] {
   const values: string[] = [];
   let [count, depth, read, readEnd] = [0, 0, "", 0];
@@ -46,7 +45,7 @@ function valuesIn(text: string, tokensMax: number): readonly string[] {
     if (isClosing && depth === 0) {
       values.push(read + text.slice(readEnd, end));
       [read, readEnd] = ["", end];
-    } else if (token.length > 1 && LONG_NUMBER.test(token)) {
+    } else if (token.length > 1 && mayBeRounded(token)) {
       read += `${text.slice(readEnd, at)}"${token}"`;
       readEnd = end;
     }
