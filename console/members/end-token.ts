@@ -13,22 +13,22 @@ export function endToken(members: Members, { user, token }: Login, cluster: Clus
   return user === "" ? endLink(members, token, cluster) : endLogin(members, token);
 }
 
-/** Each server keeps its own list, so that this needs no quorum. */
+/** Every server is told, so that the link ends at once, and also without a quorum. */
 async function endLink(members: Members, token: string, cluster: Cluster | undefined): Promise<Notice> {
-  const missedAt = async (endpoint: string, name: string): Promise<readonly string[]> => {
-    const answer = endpoint === "" ? undefined : await members.askAt(endpoint, Admin.method.logout, { token }).catch(() => undefined);
-    return answer === undefined ? [name] : [];
-  };
-  const asked = cluster?.rows.map(({ endpoint, paxosAddress }) => missedAt(endpoint, endpoint || paxosAddress));
-  const missed = (await Promise.all(asked ?? [missedAt(members.via, members.via), ["any other servers"]])).flat();
-  if (missed.length === 0) {
-    return {
-      text: "You are logged out at all servers. One that restarts forgets this, and a copy of the link then works there until it expires.",
-      isHot: false,
-    };
+  const tell = async (endpoint: string, name: string) => ({
+    name,
+    answer: endpoint === "" ? undefined : await members.askAt(endpoint, Admin.method.logout, { token }).catch(() => undefined),
+  });
+  const asked = cluster?.rows.map(({ endpoint, paxosAddress }) => tell(endpoint, endpoint || paxosAddress));
+  const told = await Promise.all(asked ?? [tell(members.via, members.via), tell("", "any other servers")]);
+  const missed = LIST.format(told.filter(({ answer }) => answer === undefined).map(({ name }) => name));
+  if (told.some(({ answer }) => answer?.isRecorded === true)) {
+    const rest = `. ${missed} did not confirm it, and will learn of it from the others`;
+    return { text: `You are logged out${missed === "" ? " at all servers" : rest}.`, isHot: false };
   }
+  const lack = missed === "" ? "the cluster could not record it, so a server that restarts forgets it" : `${missed} did not confirm it`;
   const risk = "Whoever has the link can use it there until it expires, or you change the cluster's secret.";
-  return { text: `You are logged out in this browser, but ${LIST.format(missed)} did not confirm it. ${risk}`, isHot: true };
+  return { text: `You are logged out in this browser, but ${lack}. ${risk}`, isHot: true };
 }
 
 async function endLogin(members: Members, token: string): Promise<Notice> {

@@ -255,7 +255,7 @@ function portsOf(parts: Parts, server: Server, network: PeerLinks, users: Users 
     memoryBytes: () => process.memoryUsage.rss(),
     call: peerCaller(network, credentials),
     trial: supervisor?.call ?? null,
-    endConsoleToken: (token: string): boolean => gateway.endToken(token),
+    endConsoleToken: (token: string): ReturnType<Gateway["endToken"]> => gateway.endToken(token),
     proofs: {
       secretFingerprints: () => credentials.secrets.map(({ fingerprint }) => fingerprint),
       access: (isRoot: boolean) => accessSettings(config, isRoot),

@@ -1,5 +1,9 @@
 /** The calls by which the web page ends a token, and learns that its own has ended. */
+
+import { MILLIS_A_SECOND } from "../../base/time.js";
 import { SERVER } from "../../core/kv/auth/model.js";
+import { LEASE_TTL_SECONDS_MAX } from "../../core/kv/limits.js";
+import type { Reply } from "../../core/kv/operations/reply.js";
 import type { Server } from "../../core/server/server.js";
 import type { StoreError } from "../../core/server/terms/store-error.js";
 import { metadataFromFields } from "../../grpc/terms/metadata.js";
@@ -7,25 +11,53 @@ import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { Admin } from "../gen/admin_pb.js";
 import { isFailure, type Logins, TOKEN_LENGTH_MAX } from "../rpc/auth/logins.js";
 import type { Call } from "../rpc/calls.js";
+import { logoutLeaseOf } from "../rpc/logout-leases.js";
 import { cold, type Rpc } from "../rpc/rpc.js";
 import { ofStoreError, Refusal } from "../rpc/terms/etcd-errors.js";
 
+/** How much longer than its link a logout is kept, for servers whose clocks are behind. */
+const CLOCK_SLACK_SECONDS = 3600;
+
+/** A token of `synod console` that was logged out: when it expires, and how long that is from now. */
+export type EndedLink = { readonly endsAtMs: number; readonly leftMs: number };
+
 export type LogoutOptions = {
-  readonly server: Pick<Server, "read" | "submit">;
+  readonly server: Pick<Server, "read" | "submit" | "store">;
   readonly logins: Pick<Logins, "identify">;
-  /** Ends a token of `synod console` at this server. Returns false for a text of another form. */
-  readonly endConsoleToken?: ((token: string) => boolean) | undefined;
+  /** Ends a token of `synod console` at this server. Returns undefined for a text of another form. */
+  readonly endConsoleToken?: ((token: string) => EndedLink | "invalid" | undefined) | undefined;
 };
 
 export function logoutService(options: LogoutOptions): readonly Rpc[] {
   return [
     // To know a token is the right to end it.
     cold(Admin.method.logout, { access: "everybody", needs: "nothing" }, ({ token }, call) => {
-      const isToken = token !== "" && token.length <= TOKEN_LENGTH_MAX;
-      return !isToken || options.endConsoleToken?.(token) === true ? {} : endLogin(options, token, call);
+      const link = token === "" || token.length > TOKEN_LENGTH_MAX ? "invalid" : options.endConsoleToken?.(token);
+      if (link === "invalid") {
+        return {};
+      }
+      return link === undefined ? endLogin(options, token, call) : recordLogout(options, link, call);
     }),
     cold(Admin.method.checkToken, { access: "owner", needs: "nothing" }, () => ({})),
   ];
+}
+
+/** That takes a quorum, room and no fence. Without them, the logout holds only at this server, and until its restart. */
+async function recordLogout({ server }: LogoutOptions, link: EndedLink, { deadline }: Call): Promise<{ readonly isRecorded: boolean }> {
+  const lease = logoutLeaseOf(link.endsAtMs);
+  if (server.store.leases.get(lease) !== undefined) {
+    return { isRecorded: true };
+  }
+  const ttlSeconds = Math.min(Math.ceil(link.leftMs / MILLIS_A_SECOND) + CLOCK_SLACK_SECONDS, LEASE_TTL_SECONDS_MAX);
+  const reply = await new Promise<Reply | undefined>((done) =>
+    server.submit(
+      { kind: "grantLease", lease, ttlSeconds },
+      { deadline, policy: "fail-fast", done, fail: () => done(undefined) },
+      undefined,
+      SERVER,
+    ),
+  );
+  return { isRecorded: reply?.kind === "leaseGranted" || (reply?.kind === "error" && reply.error.kind === "lease-exists") };
 }
 
 /** A simple token ends by the command that ends idle ones, and so at every server and for good. */

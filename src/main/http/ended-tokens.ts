@@ -1,4 +1,4 @@
-/** The tokens of `synod console` that were logged out at this server. They are kept in memory only, so a restart forgets them. */
+/** The tokens of `synod console` that were logged out at this server. This list holds at once, also if the cluster can record nothing. */
 import type { Secret } from "../../grpc/tls/secret.js";
 
 /** A logout every 43 seconds, for as long as a token lasts. Only holders of the secret can make tokens. */

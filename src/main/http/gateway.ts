@@ -15,8 +15,10 @@ import {
 import type { Socket } from "node:net";
 import type { DescMethod } from "@bufbuild/protobuf";
 import { Watch } from "../../api/gen/etcd/rpc_pb.js";
+import { logoutLeaseOf } from "../../api/rpc/logout-leases.js";
 import { type Rpc, routesOf } from "../../api/rpc/rpc.js";
 import type { Failure } from "../../api/rpc/terms/failure.js";
+import type { EndedLink } from "../../api/synod/logout-service.js";
 import type { Server } from "../../core/server/server.js";
 import type { Conversation } from "../../grpc/connections.js";
 import type { HttpHandler, HttpStream } from "../../grpc/http-stream.js";
@@ -66,7 +68,11 @@ const BEARER = /^Bearer (\S+)$/i;
 
 export type GatewayOptions = SiteOptions & {
   readonly config: { readonly maxTxnOps?: number };
-  readonly server: Pick<Server, "identity" | "clock"> & { readonly watches: Pick<Server["watches"], "has"> };
+  readonly server: Pick<Server, "identity" | "clock"> & {
+    readonly watches: Pick<Server["watches"], "has">;
+    /** A server that still reads its data has none, and takes no tokens. */
+    readonly store?: Pick<Server["store"], "leases">;
+  };
   readonly services: GrpcServices & { readonly rpcs: readonly Rpc[] };
   /** The secrets that are currently valid. */
   readonly secrets: () => readonly Secret[];
@@ -149,13 +155,14 @@ export class Gateway implements HttpHandler {
     this.tokenCalls.checkAll();
   }
 
-  /** Refuses a token of `synod console` from now on, and ends its calls within a second. Returns false for a text of another form. */
-  endToken(token: string): boolean {
-    const secret = this.secretOf(token);
-    if (secret !== undefined) {
-      this.endedTokens.add(secret, endOf(token));
+  /** Refuses a token of `synod console` from now on, and ends its calls within a second. Undefined for a text of another form. */
+  endToken(token: string): EndedLink | "invalid" | undefined {
+    const [secret, endsAtMs] = [this.signerOf(token), endOf(token)];
+    if (secret === undefined) {
+      return endsAtMs === 0 ? undefined : "invalid";
     }
-    return endOf(token) !== 0;
+    this.endedTokens.add(secret, endsAtMs);
+    return { endsAtMs, leftMs: endsAtMs - Date.now() };
   }
 
   /** Stops Node's timer for late requests, which would keep a stopped server in memory. */
@@ -297,17 +304,33 @@ export class Gateway implements HttpHandler {
     const isBrowser = origin !== undefined || headers["sec-fetch-site"] !== undefined;
     // A trusted website is a client like any other, but must not act by the certificate that its visitor's browser shows.
     const isPage = isBrowser && !(this.site.trusts(origin) && connection.caller.proof === null);
-    if (!isPage && secret === undefined) {
-      return connection.caller; // the watchers of one caller object share a limit
+    if (secret === undefined) {
+      return isPage ? { ...connection.caller, isPage } : connection.caller; // the watchers of one caller object share a limit
     }
-    return { ...connection.caller, isPage, ...(secret !== undefined && { token: secret.fingerprint }) };
+    const isLoggedOut = (): boolean => this.isLoggedOut(secret, endOf(token));
+    return {
+      ...connection.caller,
+      isPage,
+      // A call may wait until this server has caught up, and only then does the server know of a logout that it missed.
+      get token() {
+        return isLoggedOut() ? undefined : secret.fingerprint;
+      },
+    };
   }
 
   private secretOf(token: string): Secret | undefined {
+    const secret = this.signerOf(token);
+    return secret !== undefined && this.isLoggedOut(secret, endOf(token)) ? undefined : secret;
+  }
+
+  private isLoggedOut(secret: Secret, endsAtMs: number): boolean {
+    return this.endedTokens.has(secret, endsAtMs) || this.server.store?.leases.get(logoutLeaseOf(endsAtMs)) !== undefined;
+  }
+
+  private signerOf(token: string): Secret | undefined {
     const { identity } = this.server;
     const clusterId = identity === null ? "" : formatClusterId(identity.clusterId);
-    const secret = secretBehind(token, { secrets: this.secrets(), clusterId }, Date.now());
-    return secret !== undefined && this.endedTokens.has(secret, endOf(token)) ? undefined : secret;
+    return secretBehind(token, { secrets: this.secrets(), clusterId }, Date.now());
   }
 }
 

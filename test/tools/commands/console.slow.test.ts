@@ -3,10 +3,14 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { logoutLeaseOf } from "../../../src/api/rpc/logout-leases.js";
 import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
+import { secretOf } from "../../../src/grpc/tls/secret.js";
+import { endOf, makeToken, TOKEN_MS } from "../../../src/main/http/token.js";
 import { withCluster } from "../../support/cluster.js";
 import { askHttp } from "../../support/http-ask.js";
 import { ROOT, SECRET, synod } from "../../support/processes.js";
+import { CHEAP_LOGINS, ROOT_PASSWORD, withServers } from "../../support/stores.js";
 import { Up } from "../../support/up.js";
 import { until } from "../../support/wait.js";
 
@@ -65,6 +69,52 @@ test("right after a logout, the command prints a link that works", async () => {
     }
   });
 });
+
+test("a logout at one server holds at one that missed it, after restarts, and whatever clients do to leases", () =>
+  withServers("Synod", { ...CHEAP_LOGINS, size: 3 }, async (servers) => {
+    const { clusterId } = await servers.cluster.statusOf(0);
+    const secret = secretOf(Buffer.from(SECRET, "hex"));
+    const [ended = "", late = "", kept = ""] = [0, 2000, 4000].map((ms) => makeToken(secret, clusterId, Date.now() + TOKEN_MS - ms));
+    const ask = (at: number, path: string, request: object, headers = {}) =>
+      askHttp(servers.endpoint(at), path, JSON.stringify(request), { headers });
+    const logOut = async (token: string): Promise<string> => (await ask(0, "/synod/Admin/Logout", { token })).text;
+    /** The first answer that is no outage. A server that has just started holds the call until it has caught up. */
+    const statusAt = (at: number, token: string): Promise<number> =>
+      until("an answer", async () => {
+        const headers = { origin: `http://${servers.endpoint(at)}`, authorization: `Bearer ${token}` };
+        const { status } = await ask(at, "/v3/kv/put", { key: "YQ==" }, headers);
+        return status < 500 ? status : null;
+      });
+
+    await servers.stop(2);
+    await servers.leader();
+    const answer = await logOut(ended);
+    await Promise.all([servers.stop(0), servers.stop(1)]);
+    servers.restart(2);
+    await until("the lone server to listen", () =>
+      ask(2, "/synod/Admin/CheckToken", {}, { authorization: `Bearer ${kept}` }).then(({ status }) => status === 200 || null),
+    );
+    const held = statusAt(2, ended);
+    servers.restart(0);
+    servers.restart(1);
+    deepEqual([await held, await statusAt(0, ended), await statusAt(1, ended)], [401, 401, 401]);
+    match(answer, /"is_recorded":true/);
+
+    const [ID, lateId] = [ended, late].map((token) => String(logoutLeaseOf(endOf(token))));
+    match((await ask(1, "/v3/lease/revoke", { ID })).text, /lease not found/);
+    match((await ask(1, "/v3/lease/grant", { ID: lateId, TTL: 5 })).text, /already exists/);
+    equal(JSON.parse((await ask(1, "/v3/lease/leases", {})).text).leases, undefined);
+
+    await servers.enableUsers();
+    match(await logOut(late), /"is_recorded":true/);
+    await until("another server to learn of it", async () => (await statusAt(1, late)) === 401 || null);
+    deepEqual([await statusAt(1, ended), await statusAt(1, kept)], [401, 200]);
+
+    // A fence stops the record, but not the logout.
+    equal((await synod(["fence", `--user=root:${ROOT_PASSWORD}`, "--endpoints", servers.endpoint(0)])).status, 0);
+    equal(await logOut(kept), "{}");
+    equal((await ask(0, "/synod/Admin/CheckToken", {}, { authorization: `Bearer ${kept}` })).status, 401);
+  }));
 
 test("CONSOLE at the prompt of synod up prints a new link, to a server that runs", { skip: ONLY_IN_FULL }, async (t) => {
   const up = await Up.start(3);

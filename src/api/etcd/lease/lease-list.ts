@@ -3,6 +3,7 @@
 import { fieldBytes, int64Bytes } from "../../../base/field-writer.js";
 import type { LeaseKeys } from "../../../core/kv/kv-store.js";
 import type { Server } from "../../../core/server/server.js";
+import { isLogoutLease } from "../../rpc/logout-leases.js";
 import { keysIn } from "../../rpc/long/forms.js";
 import { LongAnswer } from "../../rpc/long/long-answer.js";
 import { fixed, items, message, type Part } from "../../rpc/long/parts.js";
@@ -25,7 +26,7 @@ export function withLeases(server: Pick<Server, "store" | "clock">, head: Uint8A
   const copy = (): boolean => {
     for (let left = STEP_LEASES; left > 0 && isWanted && !image.done; left--) {
       const lease = image.next();
-      if (lease !== undefined) {
+      if (lease !== undefined && !isLogoutLease(lease.id)) {
         ids[count++] = lease.id;
         bytes += fieldBytes(int64Bytes(lease.id));
       }

@@ -16,6 +16,7 @@ import * as wire from "../../gen/etcd/rpc_pb.js";
 import { type Call, ReadCall, WriteCall } from "../../rpc/calls.js";
 import { fail } from "../../rpc/handlers.js";
 import { noteLeaseUser } from "../../rpc/lease-users.js";
+import { isLogoutLease } from "../../rpc/logout-leases.js";
 import { decode, encode } from "../../rpc/messages.js";
 import { type Rpc, raw, streaming } from "../../rpc/rpc.js";
 import { SessionTokens } from "../../rpc/session-token.js";
@@ -81,6 +82,9 @@ class LeaseService {
       throw refusal("lease-ttl-too-large", LEASE_TTL_SECONDS_MAX);
     }
     const lease = ID === NO_LEASE ? drawLeaseId(this.random) : leaseId(ID);
+    if (isLogoutLease(lease)) {
+      throw refusal("lease-exists");
+    }
     noteLeaseUser(this.server, lease, call.responder.caller.address);
     const encodeReply = (reply: Reply): Uint8Array => {
       const granted = reply.kind === "leaseGranted" ? { ID: reply.lease, TTL: BigInt(reply.ttlSeconds) } : {};
@@ -93,6 +97,9 @@ class LeaseService {
 
   revoke(message: Uint8Array, call: Call): void {
     const lease = leaseId(decode(wire.LeaseRevokeRequestSchema, message).ID);
+    if (isLogoutLease(lease)) {
+      throw refusal("lease-not-found");
+    }
     const encodeReply = ({ revision }: Reply): Uint8Array =>
       encode(wire.LeaseRevokeResponseSchema, { header: headerOf(this.server, revision) });
     call.who.submit(this.server, { kind: "revokeLease", lease }, new WriteCall(call, encodeReply), this.numberOf(call));

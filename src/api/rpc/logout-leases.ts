@@ -1,0 +1,18 @@
+/**
+ * The cluster remembers the logout of a console's link by a lease without keys, which outlasts the link. Any user may revoke such a lease,
+ * so these have ids of their own, which no client can grant, revoke or list.
+ */
+import { MILLIS_A_SECOND } from "../../base/time.js";
+import { type LeaseId, leaseId } from "../../core/kv/model.js";
+
+/** The upper half of their ids (format). It is negative, and the ids that servers draw are positive. */
+const MARK = -0x4c4f4755n;
+
+/** The lower half is the second in which the link expires. Nothing else tells two links apart. */
+export function logoutLeaseOf(endsAtMs: number): LeaseId {
+  return leaseId((MARK << 32n) | BigInt.asUintN(32, BigInt(endsAtMs / MILLIS_A_SECOND)));
+}
+
+export function isLogoutLease(id: LeaseId): boolean {
+  return id < 0n && id >> 32n === MARK;
+}
