@@ -1,4 +1,6 @@
 /** Translates between a view's keys and values and the stored bytes, and checks them. It must never let a key leave its namespace. */
+
+import { unpooled } from "../grpc/http2/unpooled.js";
 import type { Change, Codec, Entry, Key, LeaseId, ListOptions, PutOptions, Range } from "./api.js";
 import { checkWhole, invalid, messageOf } from "./checks.js";
 import type { Core } from "./core.js";
@@ -28,7 +30,7 @@ export class Scope<V> {
 
   /** The same scope seen from `prefix`. */
   under(prefix: Key): Scope<V> {
-    return new Scope(this.core, this.prefixed("the namespace", prefix), this.codec, this.guards);
+    return new Scope(this.core, unpooled([this.prefixed("the namespace", prefix)]), this.codec, this.guards);
   }
 
   /** The same scope with further guards. */

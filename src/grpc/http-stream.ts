@@ -13,6 +13,7 @@ import { Gather } from "./http2/gather.js";
 import type { HeaderFields } from "./http2/hpack-decoder.js";
 import { SendQueue } from "./http2/sender.js";
 import { RECEIVE_STREAM_WINDOW } from "./http2/session.js";
+import { unpooled } from "./http2/unpooled.js";
 import type { Origins, RequestHead } from "./request.js";
 import type { End } from "./response-fields.js";
 import type { CallHost } from "./server-call.js";
@@ -181,7 +182,7 @@ export class HttpStream {
     const { capacity } = this.body;
     const body = this.body.take();
     const isLoose = body.length < capacity / 2;
-    this.whole = body.length !== this.receivedBytes ? null : isLoose ? Buffer.from(body) : body;
+    this.whole = body.length !== this.receivedBytes ? null : isLoose ? unpooled([body]) : body;
     this.hold(isLoose ? body.length : capacity);
     this.host.deadlines.delete(this.stream);
     this.isPaced = this.handler.isUrgent?.(fieldOf(this.head.fields, ":path") ?? "") !== true;

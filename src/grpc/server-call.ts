@@ -13,6 +13,7 @@ import { ERROR, readU32 } from "./http2/frames.js";
 import { SendQueue } from "./http2/sender.js";
 import { RECEIVE_STREAM_WINDOW } from "./http2/session.js";
 import { giveBack } from "./http2/spares.js";
+import { unpooled } from "./http2/unpooled.js";
 import type { Intake } from "./intake.js";
 import { MessageReader, tooLarge } from "./message-reader.js";
 import { type RequestHead, requestMetadata } from "./request.js";
@@ -305,7 +306,7 @@ export class ServerCall implements ServerStream {
     const fault = this.early === undefined ? this.reader.push(data, this.host.session) : undefined;
     this.wasGathered ||= this.reader.midway;
     if (this.early !== undefined) {
-      this.early.push(Buffer.from(data));
+      this.early.push(unpooled([data]));
       this.heldBytes += data.length + EARLY_FRAME_OVERHEAD;
     }
     if (fault !== undefined) {

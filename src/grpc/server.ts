@@ -12,6 +12,7 @@ import type { PortServices } from "./http-stream.js";
 import { PREFACE } from "./http2/frames.js";
 import { sniffProtocol } from "./http2/sniff.js";
 import { SocketLink } from "./http2/socket-link.js";
+import { unpooled } from "./http2/unpooled.js";
 import { DEFAULT_LIMITS } from "./limits.js";
 import { isFromThisMachine } from "./own-address.js";
 import { whenLate } from "./patience.js";
@@ -189,7 +190,7 @@ export class GrpcServer {
     };
     const isOutdated = (): boolean => securedBy !== undefined && securedBy !== this.options.tls?.();
     const onData = (chunk: Buffer) => {
-      first = first.length === 0 ? chunk : Buffer.concat([first, chunk]);
+      first = first.length === 0 ? chunk : unpooled([first, chunk]);
       const protocol = sniffProtocol(first);
       if (protocol === "more") {
         return;

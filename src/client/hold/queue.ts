@@ -2,6 +2,8 @@
  * The queue behind locks and elections, as etcdctl and Go's client keep it. Each waiter puts the key `NAME/LEASE`, and the oldest key holds.
  * A waiter must never be told that it holds unless one read showed both its own key and no older one.
  */
+
+import { unpooled } from "../../grpc/http2/unpooled.js";
 import type { HoldOptions, Lock } from "../api.js";
 import { DATA_IN_QUEUE } from "../calls/call-error.js";
 import { boundsOf, type CallOptions } from "../calls/caller.js";
@@ -15,7 +17,7 @@ import { guardedView } from "../store/views.js";
 import { backOff, insist, keepAlive, linkedTo, NEVER, timedOut } from "../waiting.js";
 import { createdAt } from "../wire/compares.js";
 import { type KeyValue, KV, type ResponseOp, SORT_ORDER, SORT_TARGET } from "../wire/etcd.js";
-import { asBuffer, prefixSpan, type Span } from "../wire/keys.js";
+import { asBuffer, lastingSpan, prefixSpan, type Span } from "../wire/keys.js";
 import { untilDeleted, untilLost } from "./deletion.js";
 import { grantLease, type HeldLease } from "./lease.js";
 
@@ -38,7 +40,7 @@ export function queueOf<V>(scope: Scope<V>, name: string): Required<Span> {
   if (typeof name !== "string" || name === "") {
     throw invalid("the name", name, "a string of at least one character");
   }
-  return prefixSpan(scope.key(`${name}/`));
+  return lastingSpan(prefixSpan(scope.key(`${name}/`)));
 }
 
 /** The claim to the lock or election `name`. */
@@ -56,7 +58,7 @@ export function lockOf({ core, lease, key, fence }: Ticket, signal?: AbortSignal
 /** Joins the queue without waiting. */
 export async function join({ core, guards, queue, value }: Claim, options: HoldOptions & CallOptions): Promise<Ticket> {
   const lease = await grantLease(core, queue.key, options);
-  const key = Buffer.concat([queue.key, Buffer.from(lease.id.toString(16))]);
+  const key = unpooled([queue.key, Buffer.from(lease.id.toString(16))]);
   const reads = [{ requestRange: { key } }, { requestRange: { ...queue, ...OLDEST } }];
   const request = { compare: [createdAt(key, 0)], success: [{ requestPut: { key, value, lease: lease.id } }, ...reads], failure: reads };
   try {

@@ -15,6 +15,7 @@ import { Scope } from "../scope.js";
 import { LiveMap } from "../watch/live-map.js";
 import { Mirror } from "../watch/mirror.js";
 import { createdAt } from "../wire/compares.js";
+import { lastingSpan } from "../wire/keys.js";
 import { checkEntry, plannerOf, runPlan } from "./plan.js";
 import { type Page, pagesOf, readHistory, readPages, readRange } from "./reads.js";
 import { transact } from "./transact.js";
@@ -120,7 +121,10 @@ export class View<V> implements Api.Store<V> {
     const scope = this.#scope;
     const { watches, closing } = scope.core;
     const startRevision = (checkWhole("after", after, 0) ?? -1) + 1;
-    const follow = watches.prepare({ ...scope.keyOrSpan(what), startRevision, prevKv: previous === true }, boundsOf({ signal }));
+    const follow = watches.prepare(
+      { ...lastingSpan(scope.keyOrSpan(what)), startRevision, prevKv: previous === true },
+      boundsOf({ signal }),
+    );
     const isShown = scope.eventFilter();
     return stoppable(
       (stop) => follow({ signal: stop, isResumed: after !== undefined }),
@@ -130,7 +134,7 @@ export class View<V> implements Api.Store<V> {
   }
 
   async live(range = ALL, options: Api.RequestOptions = {}): Promise<Api.Live<V>> {
-    return new LiveMap(await Mirror.open(this.#scope, this.#scope.span(range), checked(LIVE, options)));
+    return new LiveMap(await Mirror.open(this.#scope, lastingSpan(this.#scope.span(range)), checked(LIVE, options)));
   }
 
   async transact<T>(body: (tx: Api.Transaction<V>) => Promise<T> | T, options: Api.RequestOptions = {}): Promise<T> {

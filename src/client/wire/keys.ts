@@ -1,4 +1,5 @@
 /** Keys and ranges of keys as etcd's API spells them. */
+import { unpooled } from "../../grpc/http2/unpooled.js";
 
 /** One key, or all keys from `key` up to but excluding `rangeEnd`. */
 export type Span = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
@@ -11,6 +12,11 @@ export function prefixSpan(prefix: Uint8Array): Required<Span> {
   const last = prefix.findLastIndex((byte) => byte < 0xff);
   const rangeEnd = last < 0 ? FIRST_KEY : Uint8Array.from(prefix.subarray(0, last + 1), (byte, at) => (at === last ? byte + 1 : byte));
   return { key: prefix.length === 0 ? FIRST_KEY : prefix, rangeEnd };
+}
+
+/** A copy for a watch or a lock, which may keep it for long. */
+export function lastingSpan<S extends Span>(span: S): S {
+  return { ...span, key: unpooled([span.key]), ...(span.rangeEnd && { rangeEnd: unpooled([span.rangeEnd]) }) };
 }
 
 /** The keys from `from` up to `to`. An empty range never keeps its `to`: etcd would read "" as one key and "\0" as all keys. */

@@ -41,7 +41,8 @@ export class HpackEncoder {
   private readonly numbers = new Map<string, number>();
   /** The smallest table size since the last block, where it changed: the peer must evict as we did (RFC 7541 §4.2). */
   private smallestSince: number | undefined;
-  private block = Buffer.allocUnsafe(INITIAL_BYTES);
+  /** It lives as long as its connection, so it must not keep one of Node's pools alive. */
+  private block = Buffer.allocUnsafeSlow(INITIAL_BYTES);
   private used = 0;
 
   constructor() {
@@ -142,7 +143,7 @@ export class HpackEncoder {
 
   private reserve(count: number): void {
     if (this.used + count > this.block.length) {
-      const larger = Buffer.allocUnsafe(Math.max(this.used + count, this.block.length * 2));
+      const larger = Buffer.allocUnsafeSlow(Math.max(this.used + count, this.block.length * 2));
       this.block.copy(larger, 0, 0, this.used);
       this.block = larger;
     }

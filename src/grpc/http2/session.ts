@@ -12,6 +12,7 @@ import { type HeaderFields, HpackDecoder, HpackError } from "./hpack-decoder.js"
 import { Output, type OutputOwner } from "./output.js";
 import { readSettings } from "./peer-settings.js";
 import { Sender, type SendQueue } from "./sender.js";
+import { unpooled } from "./unpooled.js";
 
 const NOT_HTTP2 = "it does not speak HTTP/2: it is not Synod or etcd, or it needs TLS";
 
@@ -357,7 +358,7 @@ export class Session implements FrameSink {
     const endStream = (flags & FLAG.END_STREAM) !== 0;
     if ((flags & FLAG.END_HEADERS) === 0) {
       // A copy: the chunk may be the socket's, and the block ends in a later one.
-      this.block = { stream, endStream, parts: [Buffer.from(fragment)], bytes: fragment.length };
+      this.block = { stream, endStream, parts: [unpooled([fragment])], bytes: fragment.length };
       return this.boundBlock(this.block);
     }
     this.onBlock(stream, fragment, endStream);
@@ -368,7 +369,7 @@ export class Session implements FrameSink {
     if (block === undefined) {
       return this.close(ERROR.PROTOCOL_ERROR, "CONTINUATION without HEADERS");
     }
-    block.parts.push(Buffer.from(payload));
+    block.parts.push(unpooled([payload]));
     block.bytes += payload.length;
     this.boundBlock(block);
     if (!this.over && (flags & FLAG.END_HEADERS) !== 0) {

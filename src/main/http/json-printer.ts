@@ -9,6 +9,8 @@ import { fromBytes } from "../../api/rpc/messages.js";
 import { present } from "../../base/assert.js";
 import { FIELD_BYTES_MAX } from "../../base/field-writer.js";
 import { MESSAGE_PREFIX_BYTES } from "../../base/message-prefix.js";
+import { utf8Encode } from "../../base/utf8.js";
+import { unpooled } from "../../grpc/http2/unpooled.js";
 import { jsonText } from "./json-text.js";
 
 const WIRE_VARINT = 0;
@@ -73,8 +75,7 @@ export class JsonPrinter {
   /** `piece` must not change until it is printed. */
   add(piece: Uint8Array): void {
     const { input, at } = this;
-    this.input =
-      at === input.length ? Buffer.from(piece.buffer, piece.byteOffset, piece.length) : Buffer.concat([input.subarray(at), piece]);
+    this.input = at === input.length ? Buffer.from(piece.buffer, piece.byteOffset, piece.length) : unpooled([input.subarray(at), piece]);
     this.offset += at;
     this.at = 0;
   }
@@ -300,8 +301,8 @@ function fieldOf(descriptor: DescField): Field {
   return {
     descriptor,
     form: formOf(descriptor),
-    opening: Buffer.from(`"${descriptor.name}":${brackets.slice(0, 1)}`),
-    closing: Buffer.from(brackets.slice(1)),
+    opening: utf8Encode(`"${descriptor.name}":${brackets.slice(0, 1)}`),
+    closing: utf8Encode(brackets.slice(1)),
     showsDefault: brackets !== "" || descriptor.presence !== FeatureSet_FieldPresence.IMPLICIT,
     inner: undefined,
   };

@@ -13,9 +13,9 @@ export class JsonText {
   length = 0;
   private buffer = Buffer.alloc(0);
 
-  /** Returns a copy of the text, and begins the next one. */
+  /** Returns a copy of the text, and begins the next one. It may wait for a slow reader, so it is no slice of Node's pool. */
   take(): Buffer {
-    const text = Buffer.allocUnsafe(this.length);
+    const text = Buffer.allocUnsafeSlow(this.length);
     this.buffer.copy(text, 0, 0, this.length);
     this.length = 0;
     if (this.buffer.length > KEPT_BYTES_MAX) {

@@ -8,6 +8,7 @@ import type { Clocked } from "../../api/rpc/per-server.js";
 import type { Failure } from "../../api/rpc/terms/failure.js";
 import { turnsOf } from "../../api/rpc/turns.js";
 import { TIGHT_PIECE_BYTES } from "../../grpc/http2/sender.js";
+import { unpooled } from "../../grpc/http2/unpooled.js";
 import type { Outflow } from "../../grpc/terms/service.js";
 import { JsonPrinter } from "./json-printer.js";
 import { jsonText } from "./json-text.js";
@@ -44,7 +45,7 @@ export class JsonFlow {
     this.printer = new JsonPrinter(schema);
     outflow.begin({
       take: (piece, isLast) => {
-        this.printer.add(Buffer.from(piece));
+        this.printer.add(unpooled([piece]));
         this.hasLastPiece = isLast;
         turnsOf(this.server).start(this.slice);
       },

@@ -8,6 +8,7 @@ import type { Failure } from "../../api/rpc/terms/failure.js";
 import { EMPTY_BYTES } from "../../base/bytes.js";
 import { FREE_BYTES } from "../../grpc/connection-memory.js";
 import { TIGHT_PIECE_BYTES } from "../../grpc/http2/sender.js";
+import { unpooled } from "../../grpc/http2/unpooled.js";
 import type { Outflow } from "../../grpc/terms/service.js";
 import { JsonFlow } from "./long-answer.js";
 import type { Carrier } from "./request.js";
@@ -152,7 +153,7 @@ export class LongLines {
 
   private flush(endsMessage: boolean): void {
     const { start, end } = this.framing;
-    this.out.write(Buffer.concat(endsMessage ? [...this.gathered, end] : this.gathered), endsMessage);
+    this.out.write(unpooled(endsMessage ? [...this.gathered, end] : this.gathered), endsMessage);
     this.gathered = endsMessage ? [start] : [];
     this.isSplit = !endsMessage;
     this.close();

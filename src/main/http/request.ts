@@ -2,6 +2,7 @@
 import type { EventEmitter } from "node:events";
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import { GATEWAY_AGENT } from "../../api/rpc/client-policy.js";
+import { unpooled } from "../../grpc/http2/unpooled.js";
 import type { Caller } from "../../grpc/terms/caller.js";
 import { type Metadata, metadataFromFields } from "../../grpc/terms/metadata.js";
 import type { HttpConnection } from "./http-connection.js";
@@ -81,7 +82,7 @@ export function readBody(
   });
   incoming.once("end", () =>
     connection.inTurn(response, () => {
-      const body = isTooLong ? null : Buffer.concat(chunks);
+      const body = isTooLong ? null : unpooled(chunks);
       letGo();
       done(body);
     }),

@@ -1,5 +1,6 @@
 /** The line of JSON that carries one message of a stream. Watchers that get the same events share it. */
 import type { DescMessage } from "@bufbuild/protobuf";
+import { unpooled } from "../../grpc/http2/unpooled.js";
 import { jsonOfBytes, printJson } from "./json-printer.js";
 import { jsonText } from "./json-text.js";
 
@@ -24,7 +25,7 @@ export function resultLine(schema: DescMessage, message: Uint8Array, rest?: Uint
     return line;
   }
   const unclosed = line.subarray(0, -RESULT_END.length - 1);
-  return message.length === 0 ? lineOf(schema, rest) : Buffer.concat([unclosed, COMMA, jsonOfBytes(schema, rest).subarray(1), RESULT_END]);
+  return message.length === 0 ? lineOf(schema, rest) : unpooled([unclosed, COMMA, jsonOfBytes(schema, rest).subarray(1), RESULT_END]);
 }
 
 function lineOf(schema: DescMessage, message: Uint8Array): Buffer {
