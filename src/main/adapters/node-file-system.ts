@@ -79,8 +79,9 @@ export class NodeFileSystem implements FileSystem {
   }
 
   async freeBytes(path: string): Promise<number> {
-    const { bavail, bsize } = await fsPromises.statfs(path);
-    return bavail * bsize;
+    // `bsize` is only the best size for a transfer, which on virtiofs is 256 blocks. Node 20 has no `frsize`.
+    const { bavail, bsize, frsize = bsize } = await fsPromises.statfs(path);
+    return bavail * frsize;
   }
 
   async lock(directory: string): Promise<DirectoryLock> {

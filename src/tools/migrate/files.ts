@@ -60,8 +60,8 @@ const RESERVE_BYTES = 192 * 1024 * 1024;
 
 /** Throws unless `bytes` can be written into the folder without filling its disk. */
 export function checkSpace(folder: string, bytes: number): void {
-  const { bavail, bsize } = fs.statfsSync(folder);
-  const [free, needed] = [bavail * bsize, bytes + RESERVE_BYTES];
+  const { bavail, frsize } = fs.statfsSync(folder);
+  const [free, needed] = [bavail * frsize, bytes + RESERVE_BYTES];
   if (free < needed) {
     const problem = `the move needs ${formatBytes(needed)} on the disk of ${folder}, and ${formatBytes(free)} are free`;
     throw refusal(problem, "freeing space there, or compacting and defragmenting the store");
