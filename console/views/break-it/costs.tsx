@@ -26,7 +26,7 @@ export function Costs({ costs, messenger }: { readonly costs: readonly Cost[]; r
         <button
           type="button"
           class="bare small"
-          disabled={costs.length === 0}
+          disabled={costs.length === 0 || navigator.clipboard === undefined}
           onClick={() => tell(navigator.clipboard.writeText(commandsOf(costs)), "Copied the commands that do the same by hand.")}
         >
           Copy commands

@@ -28,7 +28,7 @@ export function Addition({ view }: { readonly view: StatusResponse }): JSX.Eleme
       )}
       <div class="command">
         <code>{command.split(/( )|(?<=,)/).map((word) => (word?.trim() ? <span>{word}</span> : word))}</code>
-        <button type="button" onClick={copy}>
+        <button type="button" disabled={navigator.clipboard === undefined} onClick={copy}>
           {copied === command ? "Copied" : "Copy"}
         </button>
       </div>

@@ -33,6 +33,15 @@ test("the page follows the members", { skip: LACKS_BROWSER }, async (t) => {
       equal(await cluster.awaitCoordinator(), joiner.index);
     });
 
+    await t.test("Copy is off where the browser offers no clipboard, as by http from another machine", async () => {
+      const copy = page.getByRole("region", { name: "Add a server" }).getByRole("button", { name: "Copy" });
+      equal(await copy.isEnabled(), true);
+      await page.evaluate("delete Navigator.prototype.clipboard");
+      await goTo(page, "Keys");
+      await goTo(page, "Members");
+      equal(await copy.isEnabled(), false);
+    });
+
     await t.test("after its own server is removed, the page names an address that works, and the token goes along", async () => {
       const name = `server ${(await cluster.statusOf(0)).replicaId}`;
       home.mayEnd(true);
