@@ -13,7 +13,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
-const MINIMUM = [20, 19];
+const NODE_MIN = 26;
 
 function fail(message) {
   console.error(`Error: ${message}`);
@@ -56,9 +56,8 @@ function isOlder(path, than) {
   return !existsSync(path) || statSync(path).mtimeMs < statSync(than).mtimeMs;
 }
 
-const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
-if (major < MINIMUM[0] || (major === MINIMUM[0] && minor < MINIMUM[1])) {
-  fail(`Synod needs Node ${MINIMUM.join(".")} or newer; this is ${process.versions.node}.`);
+if (Number.parseInt(process.versions.node, 10) < NODE_MIN) {
+  fail(`Synod needs Node.js ${NODE_MIN} or newer, but this is ${process.versions.node}.`);
 }
 if (process.platform === "win32" && /^pre(start|test)/.test(process.env.npm_lifecycle_event ?? "")) {
   fail("Synod's servers run on Linux and macOS, not on Windows.\ntry: the same command in WSL, which `wsl --install` sets up");

@@ -63,7 +63,7 @@ jobs:
       matrix:
         include:
           - { system: macos-latest, node: "26" }
-          - { system: ubuntu-latest, node: "20.19" }
+          - { system: ubuntu-latest, node: "26" }
     steps:
       - uses: actions/checkout@v5
         with:

@@ -25,6 +25,13 @@ test("an unknown or missing name is refused with the list of names", async () =>
   }
 });
 
+test("a Node that is older than `engines` asks for gets one sentence in place of a build", async () => {
+  const least = Number(JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")).engines.node.replace(">=", ""));
+  const older = `data:text/javascript,Object.defineProperty(process.versions, "node", { value: "${least - 1}.9.0" })`;
+  const { status, stderr } = await runProgram(process.execPath, ["--import", older, join(ROOT, "scripts/prepare.js")]);
+  assert.deepEqual([status, stderr], [1, `Error: Synod needs Node.js ${least} or newer, but this is ${least - 1}.9.0.\n`]);
+});
+
 test("actionlint accepts the workflow", { skip: LACKS_ACTIONLINT }, async () => {
   const { status, stdout, stderr } = await runProgram("actionlint", [".github/workflows/ci.yml"], { cwd: ROOT });
   assert.equal(status, 0, stdout + stderr);
