@@ -74,7 +74,7 @@ archive:
   # A CronJob that runs `synod archive verify`. It downloads the whole archive, and unpacks each base on its node's disk.
   verify:
     # As for cron. Empty: no job, and no alerts for it.
-    schedule: "17 3 * * *"
+    schedule: "17 5 * * *"
     # A Secret with the private key of age as `key.txt`. Without it, only the checksums of an encrypted archive are verified.
     identitySecret: ""
     # Empty: those of a server, because it holds the data in memory too.

@@ -50,6 +50,6 @@ serviceAccountName: {{ quote . }}
 {{/* Empty if nothing is to be verified. */}}
 {{- define "synod.archive.verifySchedule" -}}
 {{- if (.Values.archive).url }}
-{{- dig "schedule" "17 3 * * *" (.Values.archive.verify | default dict) }}
+{{- dig "schedule" "17 5 * * *" (.Values.archive.verify | default dict) }}
 {{- end }}
 {{- end }}

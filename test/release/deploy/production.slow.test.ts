@@ -56,7 +56,7 @@ async function backUpAndWatch({ operator }: Site): Promise<void> {
   await awaitSeries(operator, "ALERTS", "alertname", ["SynodBackupMissed"]);
   await operator.run(manual.block("backups"));
   await awaitSeries(operator, "ALERTS", "alertname", []);
-  match(await operator.run("systemctl list-timers synod-backup.timer"), /03:00:00 .* synod-backup\.service/);
+  match(await operator.run("systemctl list-timers synod-backup.timer"), /04:30:00 .* synod-backup\.service/);
 
   await operator.run(`cd ${BACKUPS}; for day in {01..13}; do cp -p "$(ls *.backup | tail -n 1)" synod-202001\${day}T030000Z.backup; done`);
   await operator.run("systemctl start synod-backup");
