@@ -9,6 +9,7 @@ import { differingSettings } from "../../../src/api/operator/differences.js";
 import { resolve } from "../../../src/main/settings/sources/testing/resolve.js";
 import { rowsOf } from "../../../src/main/testing/settings-row.js";
 import { ROOT, runProgram, synod } from "../../support/processes.js";
+import { LAST_RELEASE } from "../../support/release.js";
 import { ALERTS, ARCHIVE_ALERTS, CHART, DEPLOY, missing, output } from "./tools.js";
 
 /** On systemd's scale from 0 to 100, where a unit without protection has over 90. */
@@ -187,6 +188,28 @@ test("servers keep off each other's nodes, beside the user's own affinity, unles
 test("the chart refuses values that would leave clients unchecked, or delete every backup", { skip: missing("helm") }, async () => {
   await assert.rejects(render(["tls.clientCertificates=true"]), /needs tls\.secretName/);
   await assert.rejects(render(["backup.schedule=@daily", "backup.keep=0"]), /must be 1 or more/);
+});
+
+test("the chart refuses unknown values, and takes its own, those of the last release, and a parent chart's", {
+  skip: missing("helm"),
+}, async () => {
+  for (const value of ["replicaCount=5", "persistence.size=1Gi", "tls.enabled=true", "archive.verify.keep=1", "users=no"]) {
+    await assert.rejects(render([value]), new RegExp(`schema.*${/\w+/.exec(value)}`, "s"));
+  }
+  await render(["global.imageRegistry=mine", "enabled=true", "skipUpgradeCheck=7", "podSecurityContext.runAsUser=null", "replicas=0"]);
+  // `--reuse-values` passes on all defaults of the chart before.
+  await render([], await output(["git", "-C", ROOT, "show", `${LAST_RELEASE}:deploy/chart/values.yaml`]));
+});
+
+test("no summer time skips the backup's timer, or the chart's schedule for verify", { skip: missing("systemd-analyze") }, async () => {
+  const [, backup = ""] = /^OnCalendar=(.*)/m.exec(readFileSync(join(DEPLOY, "synod-backup.timer"), "utf8")) ?? [];
+  const [minute, hour] = parse(readFileSync(join(CHART, "values.yaml"), "utf8")).archive.verify.schedule.split(" ");
+  for (const zone of ["Europe/Helsinki", "Europe/Berlin", "Europe/London", "America/New_York", "America/Havana"]) {
+    for (const time of [backup, `${hour}:${minute}`]) {
+      const runs = await output(["env", `TZ=${zone}`, "systemd-analyze", "calendar", "--base-time=2027-03-01", "--iterations=31", time]);
+      assert.match(runs, /#31: \w+ 2027-03-31/, `${time} in ${zone}`);
+    }
+  }
 });
 
 test("the compose file is valid, and its servers take their settings", { skip: missing("docker-compose") }, async () => {
