@@ -5,6 +5,9 @@
 import { MILLIS_A_SECOND } from "../../base/time.js";
 import { type LeaseId, leaseId } from "../../core/kv/model.js";
 
+/** A token of `synod console` that was logged out: when it expires, and how long that is from now. */
+export type EndedLink = { readonly endsAtMs: number; readonly leftMs: number };
+
 /** The upper half of their ids (format). It is negative, and the ids that servers draw are positive. */
 const MARK = -0x4c4f4755n;
 

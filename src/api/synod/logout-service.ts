@@ -11,15 +11,12 @@ import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { Admin } from "../gen/admin_pb.js";
 import { isFailure, type Logins, TOKEN_LENGTH_MAX } from "../rpc/auth/logins.js";
 import type { Call } from "../rpc/calls.js";
-import { logoutLeaseOf } from "../rpc/logout-leases.js";
+import { type EndedLink, logoutLeaseOf } from "../rpc/logout-leases.js";
 import { cold, type Rpc } from "../rpc/rpc.js";
 import { ofStoreError, Refusal } from "../rpc/terms/etcd-errors.js";
 
 /** How much longer than its link a logout is kept, for servers whose clocks are behind. */
 const CLOCK_SLACK_SECONDS = 3600;
-
-/** A token of `synod console` that was logged out: when it expires, and how long that is from now. */
-export type EndedLink = { readonly endsAtMs: number; readonly leftMs: number };
 
 export type LogoutOptions = {
   readonly server: Pick<Server, "read" | "submit" | "store">;
