@@ -1,4 +1,4 @@
-/** Builds the last release, or with --all each that tests run, so that no test waits for a build. */
+/** Builds the releases of the gate, or with --all each that tests run, so that no test waits for a build. */
 import { buildOf, GATE_RELEASES, RELEASES } from "../support/release.js";
 
 for (const commit of process.argv.includes("--all") ? RELEASES : GATE_RELEASES) {

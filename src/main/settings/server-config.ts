@@ -341,12 +341,12 @@ function missing(name: string) {
   );
 }
 
-/** The setting `name`. Tools print members as `name=url,name=url`, so a name contains neither separator. */
 function clusterToken(merged: RawSettings): string | undefined {
   const token = String(merged.get("cluster_token")?.[0]?.value ?? "");
   return token === "" ? undefined : hash("sha256", token, "base64url");
 }
 
+/** The setting `name`. Tools print members as `name=url,name=url`, so a name contains neither separator. */
 function givenName(merged: RawSettings): string | undefined {
   const raw = merged.get("name")?.[0];
   const setting = settingNamed("name");
