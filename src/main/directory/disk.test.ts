@@ -19,23 +19,26 @@ function directoryWith(t: TestContext, ...files: string[]): string {
   return directory;
 }
 
-async function isNew(dataDir: string): Promise<boolean> {
-  const { config } = resolveServerConfig({ ...readSources(undefined, {}, { ETCD_DATA_DIR: dataDir }), version: "", workingDir: dataDir });
+async function isNew(layout: string, dataDir: string): Promise<boolean> {
+  const sources = readSources(undefined, {}, { ETCD_DATA_DIR: dataDir, SYNOD_DATA_LAYOUT: layout });
+  const { config } = resolveServerConfig({ ...sources, version: "", workingDir: dataDir });
   const { storage } = await openDisk(config, new NodeFileSystem());
   await storage.close();
   return storage.isNew;
 }
 
-test("a path that is one level off founds no empty store", async (t) => {
-  await rejects(isNew(directoryWith(t, "data/synod-format")), /but it holds one/);
-  await rejects(isNew(directoryWith(t, "data/member/synod-format")), /but it holds one/);
-  await rejects(isNew(directoryWith(t, "member/member/synod-format")), /one level too deep/);
-  await rejects(isNew(directoryWith(t, "snap/db", "wal/0-0.wal")), /folder member of a data directory of etcd/);
-});
+for (const layout of ["flat", "member"]) {
+  test(`a path that is one level off founds no empty store, with the layout ${layout}`, async (t) => {
+    await rejects(isNew(layout, directoryWith(t, "data/synod-format")), /but it holds one/);
+    await rejects(isNew(layout, directoryWith(t, "data/member/synod-format")), /but it holds one/);
+    await rejects(isNew(layout, directoryWith(t, "member/member/synod-format")), /one level too deep/);
+    await rejects(isNew(layout, directoryWith(t, "snap/db", "wal/0-0.wal")), /folder member of a data directory of etcd/);
+  });
 
-test("what a script has set aside or prepared prevents no start", async (t) => {
-  const directory = directoryWith(t, "member.bak/synod-format", "member/wal/.gitkeep", "member/snap/.gitkeep");
-  equal(await isNew(directory), true);
-  equal(await isNew(directory), false);
-  await rejects(isNew(directoryWith(t, "member/wal/0-0.wal")), /holds the data of etcd/);
-});
+  test(`what a script has set aside or prepared prevents no start, with the layout ${layout}`, async (t) => {
+    const directory = directoryWith(t, "member.bak/synod-format", "member/wal/.gitkeep", "member/snap/.gitkeep");
+    equal(await isNew(layout, directory), true);
+    equal(await isNew(layout, directory), false);
+    await rejects(isNew(layout, directoryWith(t, "member/wal/0-0.wal")), /holds the data of etcd/);
+  });
+}

@@ -9,6 +9,7 @@ import { counted } from "../../base/quantities.js";
 import { FORMAT_FILE } from "../../core/storage/directory/layout.js";
 import { lockDirectory } from "../../main/adapters/node-directory-lock.js";
 import { MEMBER } from "../../main/directory/data-directory.js";
+import { hasData } from "../../main/settings/has-data.js";
 import { asTyped } from "../../terminal/as-typed.js";
 import { CliError, EXIT, refusal } from "../../terminal/errors.js";
 import { type Flags, isSet } from "../../terminal/flags.js";
@@ -71,7 +72,7 @@ async function refuseUsed(dataDir: string, servers: number): Promise<void> {
 
 /** Names the data directories in `dataDir` that `synod up` did not make, for their owner to delete; empty if there is none. */
 function otherStores(dataDir: string, shown: string): string {
-  const names = existsSync(dataDir) ? readdirSync(dataDir).filter((name) => existsSync(join(dataDir, name, FORMAT_FILE))) : [];
+  const names = existsSync(dataDir) ? readdirSync(dataDir).filter((name) => hasData(join(dataDir, name))) : [];
   return names.map((name) => join(shown, name)).join(", ");
 }
 

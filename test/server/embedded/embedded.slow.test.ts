@@ -200,20 +200,22 @@ test("timers that are faked after the start bring a warning with the remedy", as
   assert.match(String(warning), /useRealTimers/);
 });
 
-test("startServer and startCluster begin no empty store beside the other's data", async () => {
-  const startOne = async (options: ServerOptions) => (await startCluster(1, options)).servers[0] as EmbeddedServer;
-  for (const [name, own, other] of [
-    ["startServer", startServer, startOne],
-    ["startCluster", startOne, startServer],
-  ] as const) {
-    const options = onDisk(name);
-    {
-      await using first = await own(options);
-      await put(first, name);
+for (const dataLayout of ["flat", "member"] as const) {
+  test(`startServer and startCluster begin no empty store beside the other's data, with the layout ${dataLayout}`, async () => {
+    const startOne = async (options: ServerOptions) => (await startCluster(1, options)).servers[0] as EmbeddedServer;
+    for (const [name, own, other] of [
+      ["startServer", startServer, startOne],
+      ["startCluster", startOne, startServer],
+    ] as const) {
+      const options = { ...onDisk(`${name}-${dataLayout}`), dataLayout };
+      {
+        await using first = await own(options);
+        await put(first, name);
+      }
+      const refusal = { name: "SettingError", message: new RegExp(`holds the data of ${name}; open it with ${name}`) };
+      await assert.rejects(async () => (await other(options)).stop(), refusal);
+      await using again = await own(options);
+      assert.equal(await get(again), name);
     }
-    const refusal = { name: "SettingError", message: new RegExp(`holds the data of ${name}; open it with ${name}`) };
-    await assert.rejects(async () => (await other(options)).stop(), refusal);
-    await using again = await own(options);
-    assert.equal(await get(again), name);
-  }
-});
+  });
+}

@@ -149,7 +149,8 @@ async function lockExisting(fileSystem: FileSystem, directory: string): Promise<
 async function checkNotAbove(fileSystem: FileSystem, directory: string): Promise<void> {
   const names = await fileSystem.list(directory);
   const inner = pathIn(directory, "data");
-  if (!names.includes(FORMAT_FILE) && names.includes("data") && (await fileSystem.list(inner)).includes(FORMAT_FILE)) {
+  const isOfStore = (name: string): boolean => name === FORMAT_FILE || name === "member"; // the store may be in that folder
+  if (!names.includes(FORMAT_FILE) && names.includes("data") && (await fileSystem.list(inner)).some(isOfStore)) {
     throw new StorageFailure("foreign", "not a data directory of Synod, but it holds one", { path: directory, remedy: `Name ${inner}.` });
   }
 }

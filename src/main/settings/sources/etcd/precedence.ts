@@ -3,7 +3,7 @@
  * ETCD_NAME regardless, and that must never start a server empty beside the data that its file names.
  */
 import { existsSync } from "node:fs";
-import { isInUse } from "../../../../terminal/input/path.js";
+import { hasData } from "../../has-data.js";
 import type { Given } from "./given.js";
 
 /** Whether the file's directory has a member's data, and that of ETCD_DATA_DIR has no store of Synod. */
@@ -13,5 +13,5 @@ export function beatsVariables(file: Given, direct: Given): boolean {
     return false;
   }
   const hasStore = [other.text, `${other.text}/member`].some((folder) => existsSync(`${folder}/synod-format`));
-  return ofFile !== other.text && !hasStore && isInUse(`${ofFile}/member`);
+  return ofFile !== other.text && !hasStore && hasData(ofFile);
 }

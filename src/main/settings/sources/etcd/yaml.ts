@@ -1,6 +1,7 @@
 /** Reads a --config-file as etcd reads it. Import this file dynamically, since it loads the YAML library. */
-import { existsSync } from "node:fs";
+
 import { readYaml, type YamlEntry, YamlError } from "../../../../terminal/input/yaml.js";
+import { hasData } from "../../has-data.js";
 import { SettingError } from "../../raw-settings.js";
 import { etcdFile, type FileEntry, type Given, SECURITY_WORD } from "./given.js";
 
@@ -39,7 +40,7 @@ function refuseLiteralStore({ line, value }: YamlEntry, text: string, path: stri
   const [, key, literal = ""] = /^(name|data-dir): +(.*\S)/.exec(text.split("\n")[line - 1] ?? "") ?? [];
   const isLiteral = "text" in value && value.text === literal && !NULL.test(literal);
   const store = key === "name" ? `${literal}.etcd` : literal;
-  if (key !== undefined && !isLiteral && existsSync(`${store}/synod-format`)) {
+  if (key !== undefined && !isLiteral && hasData(store)) {
     throw new SettingError(
       `${path} ${line}: '${store}' holds a store, but as YAML this line means another`,
       `${key}: ${JSON.stringify(literal)}`,
