@@ -48,7 +48,7 @@ export const LOG_CODES = {
   disk: "The disk is full, hung or emptied, or works again.",
   dns: "A peer's name does not resolve, or does again.",
   "empty-data-directory": "Normal at a first start. Otherwise check `data_dir` and its mount.",
-  "etcd-flags": "Some of etcd's flags are ignored or overridden.",
+  "etcd-flags": "Some variables, or flags of etcd, are ignored or overridden.",
   fence: "`synod fence` has stopped all writes, or let them in again.",
   "forged-round": "This disk promised an impossible ballot.",
   founding: "The bootstrap of a new cluster waits.",
