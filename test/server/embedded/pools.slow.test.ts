@@ -70,15 +70,11 @@ test("connections, watches and locks keep no pool alive", async (t) => {
         usePoolUp();
       }
       // Arrays are freed some time after their collection.
-      await until(
-        "the pools to be freed",
-        () => {
-          const bytesEach = (arrayBytes() - before) / COUNT;
-          ok(bytesEach < Buffer.poolSize / 2, `each keeps ${bytesEach} bytes`);
-          return true;
-        },
-        3000,
-      );
+      await until("the pools to be freed", () => {
+        const bytesEach = (arrayBytes() - before) / COUNT;
+        ok(bytesEach < Buffer.poolSize / 2, `each keeps ${bytesEach} bytes`);
+        return true;
+      });
     });
   }
   await db.close();
