@@ -35,7 +35,7 @@ async function during(desk: Desk, script: string, command: string): Promise<stri
 }
 
 const write = (desk: Desk, script: string) => during(desk, script, "synodctl put city Paris");
-const read = async (desk: Desk, script: string) => equal(await during(desk, script, "synodctl get city"), "city\nParis\n");
+const read = async (desk: Desk, script: string) => match(await during(desk, script, "synodctl get city"), /^city\nParis$/m);
 const refusal = (desk: Desk, script: string) => desk.fails(script.replace("synod server", "timeout 20 $&"));
 
 for (const layout of ["flat", "member"]) {

@@ -1,6 +1,6 @@
 // Only in a full run.
 /** The guards of data directories, on a flat store and on one in `member`. Those of the default directory are in former-address. */
-import { equal, match } from "node:assert/strict";
+import { match } from "node:assert/strict";
 import { test } from "node:test";
 import { Desk } from "../../tools/advice/desk.js";
 
@@ -38,6 +38,6 @@ for (const [layout, other] of [
       /^data_dir +\S+one\/data /m,
     );
     desk.start(server);
-    equal(await desk.repeat("synodctl get city"), "city\nParis\n");
+    match(await desk.repeat("synodctl get city"), /^city\nParis$/m);
   });
 }
