@@ -34,7 +34,7 @@ export type KvErrorKind =
 export type KvError = { readonly kind: KvErrorKind; readonly limit: number; readonly size: number };
 
 /** Position is the number in the codec: only add at the end. */
-const KINDS: readonly KvErrorKind[] = [
+export const KINDS: readonly KvErrorKind[] = [
   "key-not-provided",
   "key-not-found",
   "value-provided",

@@ -2,7 +2,7 @@
 import { deepEqual } from "node:assert/strict";
 import { compareBytes } from "../../../base/bytes.js";
 import { utf8Encode } from "../../../base/utf8.js";
-import type { HistoryReader, KvStore, ReadView } from "../kv-store.js";
+import type { HistoryReader, KvStore, ReadView, Restore } from "../kv-store.js";
 import type { Lease, LeaseImage } from "../leases/lease-table.js";
 import type { OperationResult } from "../model.js";
 import { type HistoryEvent, NO_SESSION, type SessionId } from "../model.js";
@@ -108,7 +108,10 @@ export function chunksOf(view: ReadView, units = 1e9, between: () => void = () =
 }
 
 export function restoreFrom(chunks: readonly Uint8Array[], units = 1e9, limits: SessionLimits = SESSION_LIMITS): KvStore {
-  const restore = Store.restore(limits);
+  return restoreWith(Store.restore(limits), chunks, units);
+}
+
+export function restoreWith(restore: Restore, chunks: readonly Uint8Array[], units = 1e9): KvStore {
   for (const chunk of chunks) {
     const lent = new Uint8Array(chunk);
     restore.write(lent);
