@@ -209,6 +209,14 @@ async function withJwts(t: TestContext) {
   return { endpoint: server.endpoint, ask, token, overtake };
 }
 
+test("a JWT expires `token_ttl_ms` after its login", async (t) => {
+  const { ask } = await withJwts(t);
+  const loginMs = Date.parse("2027-01-09T10:20:30Z");
+  t.mock.method(NodeClock.prototype, "wallMillis", () => loginMs);
+  const { token } = await ask("authenticate", { name: "root", password: "first" });
+  equal(JSON.parse(Buffer.from(token.split(".")[1], "base64url").toString()).exp, loginMs / 1000 + 5 * 60);
+});
+
 test("a login gets no JWT if the password is changed while it is checked", async (t) => {
   const { ask, overtake } = await withJwts(t);
   overtake("check");
