@@ -28,8 +28,10 @@ const OUT_OF_REACH: readonly KvErrorKind[] = [
   ...(["value-too-large", "too-many-leases", "too-many-users"] as const),
 ];
 
+/** Enough for the longest reply. */
+const AMPLE_BYTES = 4 * 1024 * 1024;
 /** With little memory a store has small pages, and moves its records often. */
-const MEMORY_BYTES = [64 * 1024, 256 * 1024, 4 * 1024 * 1024, Number.POSITIVE_INFINITY];
+const MEMORY_BYTES = [64 * 1024, 256 * 1024, AMPLE_BYTES, Number.POSITIVE_INFINITY];
 
 const shortcuts = countShortcuts();
 /** The kinds of command that were carried out, and the kinds of refusal. */
@@ -87,6 +89,7 @@ function runLog(options: LogOptions): void {
     const question = busy.hasRoomForReader && nextChance(prng, 0.8 * often) ? questionOf(pick(prng, READERS)(aim), reloaded) : undefined;
     if (nextChance(prng, 0.3 * often)) {
       reloaded = reload(nextChance(prng, 0.5) ? reloaded : busy.store, log.limits, prng);
+      reloaded.fitTo(AMPLE_BYTES);
     }
     const { replies, events } = applyAtOnce(reloaded, batch);
     equalLines(busy.apply(batch, events, question).lines, replies.lines, `${where}: the replies`);
