@@ -158,10 +158,10 @@ async function huntBySeeds(bug, record) {
   });
 }
 
-/** The name of the first test that fails in the file that `test` names; null if none does. A bug of access must fail a short run. */
-async function huntByTest(bug, test) {
+/** The name of the first test that fails in the file that `test` names; null if none does. */
+async function huntByTest(bug, test, isShort) {
   const child = spawn(process.execPath, ["--test", "--test-reporter=tap", await bundle(bug, testFileOf(test))], {
-    env: { ...process.env, NODE_TEST_CONTEXT: undefined, ...(bug?.file.endsWith("/access.txt") && { TEST_SHORT: "1" }) },
+    env: { ...process.env, NODE_TEST_CONTEXT: undefined, ...(isShort && { TEST_SHORT: "1" }) },
     stdio: ["ignore", "pipe", "ignore"],
     timeout: HUNT_MS_MAX,
   });
@@ -177,18 +177,19 @@ async function huntByTest(bug, test) {
 const controls = new Map();
 
 /** Runs the test or seed that caught a bug without any bug. Many bugs share one, so each runs only once. */
-async function control(test, caught) {
-  const key = test ?? `${caught.schedule} ${caught.seed}`;
+async function control(test, isShort, caught) {
+  const key = test === null ? `${caught.schedule} ${caught.seed}` : `${test} ${isShort}`;
   if (!controls.has(key)) {
-    controls.set(key, test === null ? huntBySeeds(null, { ...caught, isOnly: true }) : huntByTest(null, test));
+    controls.set(key, test === null ? huntBySeeds(null, { ...caught, isOnly: true }) : huntByTest(null, test, isShort));
   }
   return controls.get(key);
 }
 
 /** Finds a check that fails with the bug and passes without it; null if there is none. */
 export async function hunt(bug, before = { seed: 0, schedule: "swarm" }) {
-  const caught = await (bug.test === null ? huntBySeeds(bug, before) : huntByTest(bug, bug.test));
-  const plain = caught && (await control(bug.test, caught));
+  const isShort = /\/(access|store)\.txt$/.test(bug.file); // the gate must catch these
+  const caught = await (bug.test === null ? huntBySeeds(bug, before) : huntByTest(bug, bug.test, isShort));
+  const plain = caught && (await control(bug.test, isShort, caught));
   if (plain !== null) {
     throw new Error(`without any planted bug there is a failure: ${plain.by}, seed ${plain.seed}`);
   }
