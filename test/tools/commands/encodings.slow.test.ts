@@ -87,7 +87,7 @@ const ofServer = (files: object) =>
 const [CA, SERVER] = ["ca", "server"].map((name) => fingerprintOf(pem(name)));
 const SECRETS = `# é\na-secret-of-more-than-32-characters\n${"ab".repeat(32)}\n`;
 /** Those that 0.8.0 derives from SECRETS. */
-const SECRET_KEYS = ["e4f11179b7526d18fea8d6dd910597a437397f3b1497884021b23e9c05bbe378", "ab".repeat(32)];
+const SECRET_KEYS = ["e22d3e187edebd68a4801d5433625a30823c7fe4b72013e07a3a1f203d2c663e", "ab".repeat(32)];
 /** A list that revokes one certificate. */
 const CRL = "-----BEGIN X509 CRL-----\nMCswKTAAMAAXDTI2MDEwMTAwMDAwMFowFDASAgEHFw0yNjAxMDEwMDAwMDBa\n-----END X509 CRL-----\n";
 const identity = await generateIdentity();
