@@ -27,3 +27,7 @@ test("a retention by revisions is kept, and the seed repeats", async () => {
 test("times stay true at a server that trails, and sessions end although a change of the voters loses their expiry", async () => {
   equal((await runLongSeed({ seed: 4, days: 10, servers: 3 }, drain)).violation, null);
 });
+
+test("times stay true at a server that is cut off", async () => {
+  equal((await runLongSeed({ seed: 147005, days: 10, servers: 3 }, drain)).violation, null);
+});

@@ -19,7 +19,7 @@ import { answers, isLive } from "../safety/suspicion.js";
 import { type Ballot, equalBallots } from "../terms/ballot.js";
 import { configurationAfter } from "../terms/batch.js";
 import { type Configuration, type QuorumPolicy, type RosterEntry, rosterEntry } from "../terms/configuration.js";
-import { type Address, type ClusterId, type ReplicaId, type Slot, slotAfter } from "../terms/ids.js";
+import { type Address, type ClusterId, type Micros, type ReplicaId, type Slot, slotAfter } from "../terms/ids.js";
 import { kinshipOf } from "../terms/kinship.js";
 import type { Label } from "../terms/label.js";
 import type { DiskState } from "../terms/message.js";
@@ -80,6 +80,8 @@ export type ReplicaStatus = {
   readonly boot: number;
   readonly promised: Ballot;
   readonly coordinator: Address | null;
+  /** When its last message came; null if there is no coordinator, or if it is this server. */
+  readonly coordinatorHeardAt: Micros | null;
   readonly decided: Slot;
   readonly trimmed: Slot;
   readonly snapshotSlot: number;
@@ -120,13 +122,15 @@ export type ReplicaStatus = {
 export function statusOf(state: ReplicaState): ReplicaStatus {
   const { durable } = state;
   const live = [state.options.address, ...[...state.peers.values()].filter((peer) => isLive(state, peer)).map((peer) => peer.address)];
+  const coordinator = followedCoordinator(state)?.address ?? null;
   return {
     role: roleOf(state),
     replica: durable.replica,
     clusterId: durable.clusterId,
     boot: durable.boot,
     promised: durable.promised,
-    coordinator: followedCoordinator(state)?.address ?? null,
+    coordinator,
+    coordinatorHeardAt: coordinator === null ? null : (state.peers.get(coordinator)?.lastHeard ?? null),
     decided: state.decided,
     trimmed: durable.trimmed,
     snapshotSlot: durable.snapshot?.index ?? 0,

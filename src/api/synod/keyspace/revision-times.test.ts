@@ -5,17 +5,17 @@ import { noteTimes, RevisionTimes } from "./revision-times.js";
 
 /** A server in which each slot makes one revision. `look` fires its timer at a time, with that much applied and known to be decided. */
 function watched() {
-  const state = { atMs: 0, decided: 0, fire: () => {} };
+  const state = { atMs: 0, decided: 0, heardMs: 0, fire: () => {} };
   const store = { appliedSlot: 0, revision: 0 };
   const clock = {
     nowMicros: () => state.atMs * 1000,
     wallMillis: () => state.atMs,
     after: (_ms: number, fire: () => void) => Object.assign(state, { fire }),
   };
-  const replicaStatus = () => ({ coordinator: "n1:1", highestKnownDecided: state.decided });
+  const replicaStatus = () => ({ coordinator: "n1:1", coordinatorHeardAt: state.heardMs * 1000, highestKnownDecided: state.decided });
   const times = noteTimes({ life: { phase: "serving" }, store, clock, replicaStatus } as never);
-  const look = (atMs: number, applied: number, decided: number): void => {
-    Object.assign(state, { atMs, decided });
+  const look = (atMs: number, applied: number, decided: number, heardMs = atMs): void => {
+    Object.assign(state, { atMs, decided, heardMs });
     Object.assign(store, { appliedSlot: applied, revision: applied });
     state.fire();
   };
@@ -36,6 +36,14 @@ test("a server that stood still does not date the writes that it missed after it
   look(61_000, 12, 15);
   look(62_000, 15, 15);
   deepEqual(times.spanOf(14), { afterMs: 1000, beforeMs: 62_000 });
+});
+
+test("a server that is cut off, and still follows its coordinator, does not date the writes that it misses after that", () => {
+  const { times, look } = watched();
+  look(1000, 10, 10);
+  look(2000, 10, 10, 1500);
+  look(3000, 15, 15);
+  deepEqual(times.spanOf(11), { afterMs: 1500, beforeMs: 3000 });
 });
 
 test("a busy server that always trails by a moment takes notes", () => {

@@ -39,26 +39,31 @@ export class RevisionTimes {
   }
 }
 
+/** No slot above `decided` was decided by `asOf`, in microseconds of the steady clock. */
+type Knowledge = { readonly decided: number; readonly asOf: number };
+
 /**
- * Takes notes of `server` until it ends, except while it is behind the others: then it learns of writes too late. A busy server always
- * trails by a few slots, so it may have only all that was decided at the previous look. Its note then vouches for that time.
+ * Takes notes of `server` until it ends. A note vouches only for a time up to which the server has applied every write: when it last heard
+ * the coordinator. A busy server always trails by a few slots, so that may be what it knew at the previous look.
  */
 export function noteTimes(server: Pick<Server, "life" | "replicaStatus" | "store" | "clock">, everyMs = NOTE_EVERY_MS): RevisionTimes {
   const times = new RevisionTimes();
   let lookedAt = server.clock.nowMicros();
-  let decidedBefore = Number.POSITIVE_INFINITY;
+  let knownBefore: Knowledge | undefined;
   const look = (): void => {
-    const { coordinator, highestKnownDecided } = server.replicaStatus();
+    const { coordinator, coordinatorHeardAt, highestKnownDecided } = server.replicaStatus();
     const now = server.clock.nowMicros();
     // A process that stood still has not yet heard what it missed.
     const isInformed = coordinator !== null && now - lookedAt <= 2 * everyMs * MICROS_A_MILLI;
+    const known = isInformed ? { decided: highestKnownDecided, asOf: coordinatorHeardAt ?? now } : undefined;
     const { appliedSlot, revision } = server.store;
-    if (isInformed && appliedSlot >= Math.min(decidedBefore, highestKnownDecided)) {
+    const applied = [known, knownBefore].find((one) => one !== undefined && appliedSlot >= one.decided);
+    if (isInformed && applied !== undefined) {
       const atMs = server.clock.wallMillis();
-      times.note(revision, atMs, appliedSlot < highestKnownDecided ? atMs - Math.ceil((now - lookedAt) / MICROS_A_MILLI) : atMs);
+      times.note(revision, atMs, atMs - Math.ceil((now - applied.asOf) / MICROS_A_MILLI));
     }
     lookedAt = now;
-    decidedBefore = isInformed ? highestKnownDecided : Number.POSITIVE_INFINITY;
+    knownBefore = known;
   };
   const timer = every(server.clock, everyMs, () => (server.life.phase === "ended" ? timer.cancel() : look()));
   return times;
