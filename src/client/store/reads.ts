@@ -62,9 +62,7 @@ export async function* readPages(
   while (left > 0) {
     const { kvs, more, header } = await readPage(caller, request, Math.min(left, pageKeys), options);
     clusterId ||= header.clusterId;
-    if (isOtherCluster(clusterId, header)) {
-      throw new StoreError("another cluster has answered for the next page: the store was wiped, restored or moved", { code: "compacted" });
-    }
+    checkSameCluster(clusterId, header);
     const revision = request.revision ?? options.at ?? header.revision;
     const pairs = kvs.filter(isWanted);
     yield { pairs, revision, more, clusterId };
@@ -76,6 +74,13 @@ export async function* readPages(
     left -= pairs.length;
     const bytes = kvs.reduce((sum, { key, value }) => sum + key.length + value.length + PAIR_BYTES, 0);
     pageKeys = Math.ceil(kvs.length * Math.min(PAGE_STEP, (options.pageBytes ?? PAGE_BYTES) / bytes));
+  }
+}
+
+/** The revision of a read's first part means nothing to another cluster. */
+export function checkSameCluster(firstId: bigint, later: { readonly clusterId: bigint }): void {
+  if (isOtherCluster(firstId, later)) {
+    throw new StoreError("another cluster has answered a part of this read: the store was wiped, restored or moved", { code: "compacted" });
   }
 }
 

@@ -18,14 +18,14 @@ import { type Compare, type KeyValue, KV } from "../wire/etcd.js";
 import { contains, idOf, type Span, spanThrough } from "../wire/keys.js";
 import { commit, type Guard } from "./commit.js";
 import { guardOf } from "./plan.js";
-import { type Page, readPages } from "./reads.js";
+import { checkSameCluster, type Page, readPages } from "./reads.js";
 import { scopeOf } from "./views.js";
 import { afterConflict } from "./writes.js";
 
 /** A put, or without a value a deletion. */
 type Write = Put & { readonly key: Uint8Array };
-/** Pairs, and the revision at which they were read. */
-type Snapshot = Pick<Page, "pairs" | "revision">;
+/** Pairs, and the revision and cluster at which they were read. */
+type Snapshot = Pick<Page, "pairs" | "revision"> & { readonly clusterId: bigint };
 
 /** How the transaction that completes a job differs from others. */
 type Completion = {
@@ -135,7 +135,7 @@ class Run {
     }
     const { pairs } = await this.read(async (at) => {
       const { kvs, header } = await this.core.caller.read(KV.range, { key, revision: at }, this.bounds);
-      return { pairs: kvs, revision: at ?? header.revision };
+      return { pairs: kvs, revision: at ?? header.revision, clusterId: header.clusterId };
     });
     const [pair] = pairs;
     this.keyGuards.set(idOf(key), writtenAt(key, pair?.modRevision ?? 0));
@@ -214,7 +214,10 @@ class Run {
         this.firstRead = readAt(undefined);
         return await this.firstRead;
       }
-      return await readAt((await this.firstRead).revision);
+      const first = await this.firstRead;
+      const later = await readAt(first.revision);
+      checkSameCluster(first.clusterId, later);
+      return later;
     } catch (error) {
       this.failures.add(error);
       this.isCompacted ||= !this.isOver && hasCode(error, "compacted");
@@ -223,10 +226,10 @@ class Run {
   }
 }
 
-async function joined(pages: AsyncIterable<Page>): Promise<Snapshot> {
-  const all: Page[] = [];
+async function joined(pages: AsyncIterable<Snapshot>): Promise<Snapshot> {
+  const all: Snapshot[] = [];
   for await (const page of pages) {
     all.push(page);
   }
-  return { pairs: all.flatMap(({ pairs }) => pairs), revision: all[0]?.revision ?? 0 };
+  return { pairs: all.flatMap(({ pairs }) => pairs), revision: all[0]?.revision ?? 0, clusterId: all[0]?.clusterId ?? 0n };
 }

@@ -91,6 +91,18 @@ testOnBoth("a store that was wiped and refilled", {}, (lost, t) =>
       await assert.rejects(new Reader({ [Symbol.asyncIterator]: () => items }).ended, { code: "compacted" });
     });
 
+    await scene("a transaction does not mix the keys of both stores", async (db, wipe) => {
+      await Promise.all(["tx/a", "tx/b"].flatMap((key) => [old.put(key, "old"), fresh.put(key, "new")]));
+      let wiped: Promise<void> | undefined;
+      const values = await db.transact(async (tx) => {
+        const first = await tx.get("tx/a");
+        wiped ??= wipe();
+        await wiped;
+        return [first, await tx.get("tx/b")];
+      });
+      assert.deepEqual(values, ["new", "new"]);
+    });
+
     await scene("a lock is lost, and a waiter does not wait for its old holder", async (db, wipe) => {
       const held = await db.lock("lock", LONG);
       const next = db.lock("lock", LONG);
