@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { counted } from "../../base/quantities.js";
 import { writtenAt } from "../../client/wire/compares.js";
 import { KV } from "../../client/wire/etcd.js";
+import type { Span } from "../../client/wire/keys.js";
 import { EXIT, fileFailure, refusal } from "../../terminal/errors.js";
 import { isSet, variable } from "../../terminal/flags.js";
 import { readData, readInput } from "../../terminal/input/file.js";
@@ -39,7 +40,8 @@ By default, a transaction holds at most 128 keys.`,
   async run(job) {
     const [key = ""] = job.args;
     const isFolder = key.endsWith("/");
-    const pairs = await readPairs(job.caller, spanOf({ args: [key], flags: { prefix: isFolder } }));
+    const span = spanOf({ args: [key], flags: { prefix: isFolder } });
+    const pairs = await readPairs(job.caller, span);
     const draft = (isFolder ? folderDraft : valueDraft)(key, valuesOf(pairs));
     const kind = isFolder ? "document" : "value";
     const folder = mkdtempSync(join(process.getBuiltinModule("node:os").tmpdir(), "synod-edit-"));
@@ -54,7 +56,7 @@ By default, a transaction holds at most 128 keys.`,
         const { modRevision = 0, lease } = pairs.get(change.key) ?? {};
         return { ...change, seenRevision: modRevision, lease };
       });
-      await writeIfUnchanged(job, edits, `nothing was written, and your text is kept in ${path}`);
+      await writeIfUnchanged(job, span, edits, `nothing was written, and your text is kept in ${path}`);
     } catch (error) {
       if (isChanged(path, draft)) {
         note(`Your text is kept in ${path}`);
@@ -70,7 +72,7 @@ By default, a transaction holds at most 128 keys.`,
 });
 
 /** Shows the changes, and makes them in one transaction unless one of those keys was written since it was read. */
-async function writeIfUnchanged({ caller, flags }: Job, changes: readonly Edit[], ifNotShown: string): Promise<void> {
+async function writeIfUnchanged({ caller, flags }: Job, span: Required<Span>, changes: readonly Edit[], ifNotShown: string): Promise<void> {
   if (isSet(flags, "dryRun")) {
     return await showDryRun(changes);
   }
@@ -79,7 +81,12 @@ async function writeIfUnchanged({ caller, flags }: Job, changes: readonly Edit[]
   ifStdoutFails(undefined);
   const compare = changes.map(({ key, seenRevision }) => writtenAt(bytesOf(key), seenRevision));
   const success = changes.map((change) => requestFor(change, change.lease));
-  if (changes.length > 0 && !(await caller.write(KV.txn, { compare, success })).succeeded) {
+  const write = async (): Promise<boolean> => {
+    // A store that was wiped and refilled meanwhile may have other values at the same revisions.
+    const values = valuesOf(await readPairs(caller, span));
+    return changes.every(({ key, before }) => values.get(key) === before) && (await caller.write(KV.txn, { compare, success })).succeeded;
+  };
+  if (changes.length > 0 && !(await write())) {
     const hint = "the same command again, which starts from the new values";
     throw refusal("another client has changed one of these keys meanwhile; nothing was written", hint);
   }

@@ -103,6 +103,18 @@ testOnBoth("a store that was wiped and refilled", {}, (lost, t) =>
       assert.deepEqual(values, ["new", "new"]);
     });
 
+    await scene("edit does not overwrite another value that has the same revision", async (_, wipe, relay) => {
+      const revision = await old.put("edited", "old");
+      while ((await fresh.put("edited", "new")) < revision) {}
+      const env = { VISUAL: "echo editing; read line; echo mine >", TMPDIR: lost.cluster.folder };
+      using edit = new Running(spawnProgram(SYNOD, ["edit", "edited", `--endpoints=${relay.endpoint}`], { env }));
+      await edit.prints(/editing/);
+      await wipe();
+      edit.child.stdin.end("\n");
+      assert.deepEqual([await edit.status(), await fresh.get("edited")], [1, "new"]);
+      await edit.prints(/has changed one of these keys/);
+    });
+
     await scene("a lock is lost, and a waiter does not wait for its old holder", async (db, wipe) => {
       const held = await db.lock("lock", LONG);
       const next = db.lock("lock", LONG);
