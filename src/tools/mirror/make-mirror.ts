@@ -3,6 +3,7 @@
 import type { Caller } from "../../client/calls/caller.js";
 import { isOtherCluster } from "../../client/calls/own-cluster.js";
 import { hasCode, messageOf } from "../../client/checks.js";
+import type { StoreError } from "../../client/error.js";
 import { type Page, readPages } from "../../client/store/reads.js";
 import { insist, keepAlive, NEVER } from "../../client/waiting.js";
 import type { Event, KeyValue } from "../../client/wire/etcd.js";
@@ -14,6 +15,7 @@ import { note, print } from "../../terminal/output/print.js";
 import { ifStdoutFails } from "../../terminal/output/stdout.js";
 import { bytesOf, textOf } from "../../terminal/output/text.js";
 import { DESTINATION_FLAGS, destinationOf, explainAtDestination, isSameCluster } from "../common/connect/destination.js";
+import { explainRequest } from "../common/connect/failures.js";
 import { storeCommand } from "../common/job.js";
 import { batchesOf } from "../common/revert/batches.js";
 import { blindTxn } from "../common/wire.js";
@@ -21,6 +23,8 @@ import { Copier, type Write } from "./copier.js";
 
 /** How often the number of written keys is printed, as in etcdctl. Milliseconds. */
 const REPORT_MS = 30_000;
+
+const ANEW = "deleting the copied keys, and then a new mirror without --rev";
 
 const NOTES = `
 Without --exact, leases are not copied, so keys that have one are left out. The number of written keys is printed
@@ -80,12 +84,12 @@ export const makeMirror = storeCommand({
     const writer = insisting(destination);
     const checkCluster = clusterCheck();
     let written = 0;
-    const write = async (writes: readonly Write[]): Promise<void> => {
+    const write = async (writes: readonly Write[], revision?: number): Promise<void> => {
       for (const batch of batchesOf(writes, ({ key, value }) => key.length + (value?.length ?? 0), keysMax)) {
         const { header } = await writer.write(blindTxn, {
           success: batch.map((one) => (one.value === undefined ? { requestDeleteRange: one } : { requestPut: one })),
         });
-        checkCluster("destination", header);
+        checkCluster("destination", header, revision);
         written += batch.length;
       }
     };
@@ -99,22 +103,33 @@ export const makeMirror = storeCommand({
         startRevision = revision + 1;
       }
     }
-    for await (const { header, events } of client.core.watches.follow({ ...span, startRevision })) {
-      checkCluster("source", header);
-      for (const revision of byRevision(events)) {
-        await write(revision.flatMap((event) => copier.ofEvent(event)));
+    try {
+      for await (const { header, events } of client.core.watches.follow({ ...span, startRevision })) {
+        for (const changes of byRevision(events)) {
+          const revision = changes[0]?.kv.modRevision;
+          const writes = changes.flatMap((event) => copier.ofEvent(event));
+          checkCluster("source", header, revision);
+          await write(writes, revision);
+        }
       }
+    } catch (error) {
+      // The usual hint, a later revision, would leave a wrong copy.
+      throw hasCode(error, "compacted") ? explainRequest(error as StoreError).with({ hint: ANEW }) : error;
     }
   },
 });
 
-/** Throws if a side answers as another cluster than before. A wiped destination lacks the first copy, and a wiped source has other keys. */
-function clusterCheck(): (side: "source" | "destination", answer: { readonly clusterId: bigint }) => void {
+/**
+ * Throws if a side answers as another cluster than before. A wiped destination lacks the first copy, and a wiped source has other keys.
+ * `revision` is the one that is being copied, after the first copy.
+ */
+function clusterCheck(): (side: "source" | "destination", answer: { readonly clusterId: bigint }, revision?: number) => void {
   const known = { source: 0n, destination: 0n };
-  return (side, answer) => {
+  return (side, answer, revision) => {
     known[side] ||= answer.clusterId;
     if (isOtherCluster(known[side], answer)) {
-      throw refusal(`the ${side} is another cluster now, so the copy is not whole`, "checking both stores, and then a new mirror");
+      const ifMoved = revision === undefined ? "" : `\nIf it was moved and has lost nothing, go on with --rev ${revision} instead.`;
+      throw refusal(`the ${side} is another cluster now: it was wiped, restored or moved`, ANEW + ifMoved);
     }
   };
 }

@@ -158,10 +158,19 @@ testOnBoth("a store that was wiped and refilled", {}, (lost, t) =>
         await mirror.prints(new RegExp(`the ${side} is another cluster now`));
       });
     }
+
+    await scene("make-mirror does not advise a later revision of another history", async (_, wipe, relay) => {
+      const from = `--rev=${await old.put("from/a", "1")}`;
+      const words = ["make-mirror", lost.endpoint(0), `--endpoints=${relay.endpoint}`, "--prefix=from/", "--dest-prefix=to/", from];
+      using mirror = new Running(spawnProgram(SYNOD, words, {}));
+      await eventually("the copy", async () => (await old.get("to/a")) === "1");
+      await wipe();
+      await mirror.prints(/another cluster now.*\ntry: deleting the copied keys/);
+    });
   }),
 );
 
-test("watches go on at a store that has the same history", (t) =>
+test("watches go on at a store that has the same history, and make-mirror says how to", (t) =>
   withServers("Synod", {}, async (source) => {
     const relay = await source.relay();
     await using db = patient(relay.endpoint);
@@ -171,6 +180,10 @@ test("watches go on at a store that has the same history", (t) =>
     await db.delete("busy/b");
     await using held = await db.lock("lock", LONG);
     await busy.sees("the deletion", ({ type }) => type === "delete");
+    await using copy = patient(source.endpoints);
+    const words = ["make-mirror", source.endpoint(0), `--endpoints=${relay.endpoint}`, "--prefix=busy/", "--dest-prefix=copy/"];
+    using mirror = new Running(spawnProgram(SYNOD, words, {}));
+    await eventually("the first copy", async () => (await copy.get("copy/a")) === "1");
     const file = join(source.cluster.folder, "saved.db");
     await runTool([SYNOD, "snapshot", "save", file, `--endpoints=${source.endpoint(0)}`]);
     const { servers: target, command } = await restoring("Synod", file, "etcd");
@@ -186,4 +199,7 @@ test("watches go on at a store that has the same history", (t) =>
     await quiet.sees("its first change", ({ value }) => value === "4");
     await busy.sees("the next change", ({ value }) => value === "3");
     assert.deepEqual([busy.items.map(({ value }) => value), held.signal.aborted], [["1", "2", undefined, "3"], false]);
+    const [, revision] = await mirror.prints(/go on with --rev (\d+)/);
+    using _resumed = new Running(spawnProgram(SYNOD, [...words, `--rev=${revision}`], {}));
+    await eventually("the change after the move", async () => (await copy.get("copy/a")) === "3");
   }));
