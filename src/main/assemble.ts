@@ -40,9 +40,10 @@ import { metricsPage } from "./http/metrics/metrics-page.js";
 import { pagesOf } from "./http/pages.js";
 import { clientListeners, exposureOf } from "./listeners.js";
 import { WEB_FOLDER } from "./package.js";
-import { doubtOf, objectionOf } from "./peer-screen.js";
+import { screenOf } from "./peer-screen.js";
 import type { Supervisor } from "./supervisor.js";
 import type { Credentials, Ports } from "./tls/credentials.js";
+import { PeerProof } from "./tls/peer-proof.js";
 import { openUserParts, type UserParts } from "./user-parts.js";
 
 /** How long one server waits for another's answer to a unary call. */
@@ -112,16 +113,27 @@ export async function assemble(given: Parts): Promise<RunningServer> {
   const network: PeerLinks = new PeerLinks({
     memoryBytes: maxMemoryBytes,
     buffers,
-    transport: grpcPeerTransport({ connect, lookUp, build, security, clock, headers }),
+    transport: grpcPeerTransport({
+      connect,
+      lookUp,
+      build,
+      security,
+      clock,
+      headers,
+      onAnswer: (peer, answer) => proof.onAnswer(peer, answer),
+    }),
     clock,
     suspectMs: given.config.suspectMs,
     self: address(given.config.paxosAddress),
     run: randomUUID(),
     log: (level, code, text) => log.log(level, code, text),
   });
+  const reserved = (): readonly string[] =>
+    server.replicaStatus().members.flatMap(({ kind, address }) => (kind === "unstarted" ? address : []));
+  const proof: PeerProof = new PeerProof({ links: network, reserved, credentials });
   const { server, config } = await loadServer({
     ...given,
-    config: obeyFoundedFile(given.config),
+    config: { ...obeyFoundedFile(given.config), otherClusters: disk.otherClusters.known },
     clock,
     buffers,
     random: new NodeRandom(),
@@ -147,7 +159,7 @@ export async function assemble(given: Parts): Promise<RunningServer> {
     secrets: () => credentials.secrets,
     appliedBefore: durableDecided(disk.storage.durable),
   });
-  const ports = portsOf(parts, server, network, { ...users, ...userParts });
+  const ports = portsOf(parts, server, { network, proof }, { ...users, ...userParts });
   const shut = (status: number, failure = server.life.failure): void => {
     credentials.close();
     for (const part of Object.values(ports)) {
@@ -245,8 +257,10 @@ async function stop({ config, log }: Parts, { server, ports, shut }: Started): P
   }
 }
 
-function portsOf(parts: Parts, server: Server, network: PeerLinks, users: Users & UserParts): AllPorts {
-  const { config, credentials, supervisor, log } = parts;
+type Peers = { readonly network: PeerLinks; readonly proof: PeerProof };
+
+function portsOf(parts: Parts, server: Server, { network, proof }: Peers, users: Users & UserParts): AllPorts {
+  const { config, credentials, supervisor } = parts;
   const services = {
     server,
     config,
@@ -268,9 +282,11 @@ function portsOf(parts: Parts, server: Server, network: PeerLinks, users: Users 
       ],
     },
   };
-  const doubt = doubtOf(network, credentials);
-  const exchange = exchangeHandler(network, objectionOf({ config, server, log, links: network, doubt }));
-  const peers = { exchange, doubt, messageBytesMax: PEER_MESSAGE_BYTES_MAX };
+  const exchange = exchangeHandler(network, {
+    screen: (stream) => screenOf(stream, { ...parts, server, links: network, proof }),
+    answerHeaders: () => proof.answerHeaders,
+  });
+  const peers = { exchange, doubt: proof.doubt.bind(proof), messageBytesMax: PEER_MESSAGE_BYTES_MAX };
   const forClients = clientServices(services);
   const probed = scrapedStatus(server, { ...services, isBreakable: services.trial !== null });
   const metrics = metricsPage(() => ({

@@ -10,7 +10,7 @@ import { onPing, onPong } from "./liveness/ping-handlers.js";
 import { onPriority } from "./liveness/priority.js";
 import { onReadIndex, onReadIndexReply } from "./liveness/read-index.js";
 import { noteAccepted, onFailing } from "./liveness/resend.js";
-import { isCall, onCallerHello, onCallerReply } from "./membership/callers.js";
+import { isCall, onCallerHello, onCallerReply, onUnprovedHello } from "./membership/callers.js";
 import { onChange, onChangeReply, pumpChanges } from "./membership/change-requests.js";
 import { onGenesis, onGenesisAck, onHello } from "./membership/founding.js";
 import { onJoin, onJoinReply } from "./membership/joining.js";
@@ -39,6 +39,9 @@ type Received = { readonly address: Address; readonly header: Header; readonly m
 
 /** Handles a message. Returns false if it is refused, in which case it has no consequences. */
 export function onReceive(state: ReplicaState, out: Outbox, { address, header, message }: Received): boolean {
+  if (message.kind === "hello" && message.isUnproved === true) {
+    return onUnprovedHello(state, out, { header, hello: message });
+  }
   if (message.kind === "hello") {
     takeSpelling(state, out, header, message);
     noteToken(state, header, message);

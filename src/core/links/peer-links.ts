@@ -26,6 +26,12 @@ export type PeerLinksOptions = Pick<PeerLinkOptions, "transport" | "clock" | "su
   readonly buffers?: Pick<Budgets<"peer_queues">, "open"> | undefined;
 };
 
+export type Objection = {
+  readonly reason: string;
+  /** Whether the caller has at least proved the host of its address. Then its Hello is delivered as `isUnproved`. */
+  readonly isAtItsHost?: boolean;
+};
+
 /** A stream that another server has opened. One of 0.4.0 or before names neither `to` nor `run`. */
 export type Call = {
   /** The other end of its connection, for people. */
@@ -36,7 +42,7 @@ export type Call = {
   readonly build?: Build | undefined;
   readonly token?: string | undefined;
   /** Why the caller must not be heard as the server at `peer`; null if it may. Asked at each Hello, before anything is delivered. */
-  readonly objection?: (peer: Address) => string | null;
+  readonly objection?: ((peer: Address) => Objection | null) | undefined;
   /** Tells the caller our run. */
   readonly answer: (run: string) => void;
   readonly end: (refusal: Refusal) => void;
@@ -210,9 +216,13 @@ export class PeerLinks implements PeerNetwork {
   private onHello(call: Call, { header, hello, isNewStream, frameBytes }: Greeting): void {
     const { to, run, build, token } = call;
     const peer = hello.address;
-    const reason = call.objection?.(peer) ?? null;
-    if (reason !== null) {
-      call.end({ kind: "turned-away", reason });
+    const inHeaders = { ...(build && { build }), ...(to !== undefined && { to }), ...(token !== undefined && { token }) };
+    const objection = call.objection?.(peer) ?? null;
+    if (objection !== null) {
+      call.end({ kind: "turned-away", reason: objection.reason });
+      if (objection.isAtItsHost === true) {
+        this.events?.onMessage(peer, header, { ...hello, ...inHeaders, isUnproved: true });
+      }
       return;
     }
     const link = this.links.get(peer);
@@ -234,7 +244,6 @@ export class PeerLinks implements PeerNetwork {
       run === this.options.run ||
       isSameAddress(to, this.options.self)
     ) {
-      const inHeaders = { ...(build && { build }), ...(to !== undefined && { to }), ...(token !== undefined && { token }) };
       this.events?.onMessage(peer, header, { ...hello, ...inHeaders });
     } else {
       const advice = "if it is meant to, spell each address in the same way on every server";

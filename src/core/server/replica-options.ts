@@ -44,6 +44,7 @@ export function replicaOptions(config: ServerConfig, seed: number): ReplicaOptio
     electable: config.electable,
     foundingWaitMs: config.foundingWaitMs,
     token: config.clusterToken,
+    otherClusters: config.otherClusters,
     onlyJoins: config.onlyJoins === true,
   };
 }

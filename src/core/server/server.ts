@@ -282,6 +282,11 @@ export class Server {
     return isOtherToken(this.parts.replica, token);
   }
 
+  /** The clusters that have called with another token. */
+  get otherClusters(): ReadonlySet<Identity["clusterId"]> {
+    return this.parts.replica.founding.otherClusters;
+  }
+
   /** The highest round that this server has promised or followed. */
   get term(): number {
     const { durable, grant } = this.parts.replica;

@@ -9,6 +9,9 @@ export type Secret = {
 
 type Socket = { readonly remoteAddress?: string | undefined; readonly remotePort?: number | undefined };
 
+/** A certificate's own SHA-256 fingerprint, and whether it is valid for a host. */
+export type SharedCertificate = { readonly fingerprint: string; readonly isFor: (host: string) => boolean };
+
 /** The proof given in the TLS handshake: knowledge of a cluster secret, or ownership of a trusted certificate. */
 export type Proof =
   | { readonly kind: "secret"; readonly fingerprint: string }
@@ -19,8 +22,8 @@ export type Proof =
       readonly authority: string;
       /** The ids of it and its issuers in revocation lists; only on a port that has such a list. */
       readonly revocationIds?: readonly string[];
-      /** At my_paxos, if a CA of users stands above it too: its own SHA-256 fingerprint, and whether it is valid for a host. */
-      readonly mayBeUsers?: { readonly fingerprint: string; readonly isFor: (host: string) => boolean };
+      /** At my_paxos, if a CA of users stands above it too. */
+      readonly mayBeUsers?: SharedCertificate;
     };
 
 /** The other end of a connection, as far as it is known. */

@@ -3,7 +3,7 @@ import { isIP } from "node:net";
 import { splitAddress } from "../../base/address.js";
 import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
 import type { Build } from "../../base/levels.js";
-import type { PeerLinks } from "../../core/links/peer-links.js";
+import type { Call, PeerLinks } from "../../core/links/peer-links.js";
 import type { Clock } from "../../core/ports/clock.js";
 import type { Dial, OutboundStream, PeerFrame, PeerTransport, StreamEnd, StreamEvents } from "../../core/ports/peer-transport.js";
 import type { CallStatus, Channel, ChannelEvents, ClientStream, ConnectOptions } from "../../grpc/channel.js";
@@ -40,6 +40,10 @@ export function tokenInHeaders(metadata: Metadata): string | undefined {
   return metadataGet(metadata, TOKEN)?.toString();
 }
 
+export function runInHeaders(metadata: Metadata): string | undefined {
+  return metadataGet(metadata, RUN)?.toString();
+}
+
 export type GrpcPeerTransportOptions = {
   readonly connect: (options: ConnectOptions, events: ChannelEvents) => Channel;
   readonly lookUp: LookUp;
@@ -50,6 +54,8 @@ export type GrpcPeerTransportOptions = {
   readonly clock: Clock;
   /** Further headers; read for each stream. */
   readonly headers?: () => Metadata;
+  /** Gets the headers with which a peer answers a stream. */
+  readonly onAnswer?: (peer: string, headers: Metadata) => void;
 };
 
 export function grpcPeerTransport(options: GrpcPeerTransportOptions): PeerTransport {
@@ -87,20 +93,23 @@ export function isBelowServingLevel(peer: string, security: Security | undefined
   });
 }
 
+export type ExchangeOptions = {
+  readonly screen?: (stream: ServerStream) => Call["objection"];
+  /** Further headers of each answer. */
+  readonly answerHeaders?: () => Metadata;
+};
+
 /** Serves the streams of peers. An empty frame asks for a receipt. */
-export function exchangeHandler(
-  links: Pick<PeerLinks, "accept">,
-  objection: (stream: ServerStream, peer: string) => string | null = () => null,
-): StreamHandler {
+export function exchangeHandler(links: Pick<PeerLinks, "accept">, { screen, answerHeaders }: ExchangeOptions = {}): StreamHandler {
   return (stream) => {
     const inbound = links.accept({
       from: stream.caller.address,
       build: buildInHeaders(stream.metadata),
       to: metadataGet(stream.metadata, TO)?.toString(),
-      run: metadataGet(stream.metadata, RUN)?.toString(),
+      run: runInHeaders(stream.metadata),
       token: tokenInHeaders(stream.metadata),
-      objection: (peer) => objection(stream, peer),
-      answer: (run) => stream.sendHeaders([[RUN, run]]),
+      objection: screen?.(stream),
+      answer: (run) => stream.sendHeaders([[RUN, run], ...(answerHeaders?.() ?? [])]),
       end: ({ kind, reason }) => stream.end(kind === "misdirected" ? GRPC_STATUS.NOT_FOUND : GRPC_STATUS.FAILED_PRECONDITION, reason),
     });
     const joiner = new PieceJoiner();
@@ -155,7 +164,7 @@ class ExchangeCall implements OutboundStream {
       const isFirst = this.phase === "dialled";
       this.phase = phase;
       if (isFirst) {
-        this.begin([...buildHeaders(options.build()), ...(options.headers?.() ?? []), [TO, peer], [RUN, run]]);
+        this.begin(peer, [...buildHeaders(options.build()), ...(options.headers?.() ?? []), [TO, peer], [RUN, run]]);
       }
     };
     this.channel = options.connect(settings, {
@@ -199,12 +208,13 @@ class ExchangeCall implements OutboundStream {
     this.channel.abort();
   }
 
-  private begin(metadata: Metadata): void {
+  private begin(peer: string, metadata: Metadata): void {
     const events = {
       onHeaders: (headers: Metadata) => {
-        const run = metadataGet(headers, RUN);
+        this.options.onAnswer?.(peer, headers);
+        const run = runInHeaders(headers);
         if (run !== undefined) {
-          this.events?.onAnswer(run.toString());
+          this.events?.onAnswer(run);
         }
       },
       onMessage: () => this.events?.onReceipt(), // all else comes on the peer's own stream

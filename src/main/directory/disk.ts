@@ -17,6 +17,7 @@ import { findStore, guard, refuseMistaken, refusePartial } from "./data-director
 import { takeEtcdData } from "./etcd-data.js";
 import { finishForcing, forceNewCluster, markUsed, USED_FILE } from "./force-new-cluster.js";
 import { refuseOldMembers } from "./old-members.js";
+import { type OtherClusters, openOtherClusters } from "./other-clusters.js";
 
 type OnProgress = EarlyReplayOptions["onProgress"];
 
@@ -28,6 +29,7 @@ export type Disk = {
   readonly memoryLimit: MemoryLimit;
   /** The Paxos address of the server that wrote it; null if it holds no data yet. */
   readonly owner: string | null;
+  readonly otherClusters: OtherClusters;
   /** Sets the listener for a failure of the disk, and calls it at once if the disk has failed already. */
   onFailure(listener: (failure: StorageFailure) => void): void;
 };
@@ -104,6 +106,7 @@ async function open(config: ServerConfig, fileSystem: FileSystem, onProgress: On
     replay,
     memoryLimit,
     owner: ownerOf(storage.durable),
+    otherClusters: await openOtherClusters(fileSystem, dataDir),
     onFailure(listener) {
       report = listener;
       if (early !== null) {

@@ -133,10 +133,15 @@ export class Credentials {
     return { kind: "certificate", ca, own: dialling.own, policy, revoked };
   }
 
+  /** That of the certificate with which this server calls others, if it has one. */
+  get callingFingerprint(): string | undefined {
+    const { paxos } = this.certificates;
+    return (paxos?.dialling ?? paxos)?.fingerprint;
+  }
+
   /** For calls to other servers by certificate: the proof that this server knows the secrets too. */
   get secretHeaders(): Metadata {
-    const { paxos } = this.certificates;
-    const fingerprint = (paxos?.dialling ?? paxos)?.fingerprint;
+    const fingerprint = this.callingFingerprint;
     return fingerprint === undefined ? [] : this.known.map((secret) => [SECRET_HEADER, secretProofOf(secret, fingerprint).toString("hex")]);
   }
 
@@ -312,7 +317,7 @@ export class Credentials {
 
 /** Shows that the holder of a certificate knows `secret`. It is useless with another certificate, so whoever is called cannot reuse it. */
 function secretProofOf({ key }: Secret, fingerprint: string): Buffer {
-  return createHmac("sha256", key).update(`synod peer certificate\0${fingerprint}`).digest();
+  return createHmac("sha256", key).update(`synod-peer-certificate\0${fingerprint}`).digest();
 }
 
 /** Whether the certificate that `caller` once showed would not pass any more. */

@@ -18,7 +18,7 @@ import { SILENT_MS } from "./hello-timing.js";
 import { onJoinReply } from "./joining.js";
 import { fingerprintOf } from "./restored.js";
 import { addPeer, PEERS_MAX } from "./strangers.js";
-import { awaitsToken, hasOtherToken } from "./token.js";
+import { awaitsToken, hasOtherToken, noteToken } from "./token.js";
 
 const NAMELESS: Header = { clusterId: NO_CLUSTER, lineage: NO_LINEAGE, from: UNASSIGNED, epoch: 0 };
 
@@ -81,15 +81,38 @@ export function onCallerReply(state: ReplicaState, out: Outbox, address: Address
     notice(state, out, "error", "second-store", `${address} belongs to another cluster, which has a member at ${state.options.address}.`);
     enterQuarantine(state, out, { slot: slot(Math.max(1, state.decided)), cause: "log" });
   } else if (hasIdentity(state)) {
-    founding.claimants.add(address);
-    stepDown(state, out, "another cluster has a member at this address");
-    notice(state, out, "error", "second-store", claimedText(state) ?? "");
+    yieldTo(state, out, address);
   } else {
     founding.callers.delete(address);
     const peer = addPeer(state, out, address);
     onHello(state, out, peer, caller.header, caller.hello);
     onJoinReply(state, out, peer, reply);
   }
+}
+
+/**
+ * A caller that may be a user cannot be asked. A lone founder is a second store after the loss of just one disk, so it believes the call,
+ * but stops only while it lasts. Returns whether the Hello has changed anything.
+ */
+export function onUnprovedHello(state: ReplicaState, out: Outbox, { header, hello }: Pick<Caller, "header" | "hello">): boolean {
+  const { callers } = state.founding;
+  const { address } = hello;
+  const hasRoom = callers.has(address) || callers.size < PEERS_MAX;
+  if (!hasRoom || !isCall(state, address, header) || !isLoneFounder(state)) {
+    return false;
+  }
+  noteToken(state, header, hello);
+  if (!hasOtherToken(state, { clusterId: header.clusterId, hello })) {
+    callers.set(address, { header, hello, isCleared: false, lastHeard: state.now });
+    yieldTo(state, out, address);
+  }
+  return true;
+}
+
+function yieldTo(state: ReplicaState, out: Outbox, claimant: Address): void {
+  state.founding.claimants.add(claimant);
+  stepDown(state, out, "another cluster has a member at this address");
+  notice(state, out, "error", "second-store", claimedText(state) ?? "");
 }
 
 /** Forgets callers that have gone silent, or have become peers. */

@@ -24,9 +24,13 @@ export function isOtherToken(state: ReplicaState, token: string | undefined): bo
   return own !== undefined && token !== undefined && token !== own;
 }
 
-/** Whether the sender's token differs from ours. A member that has none, as after `etcdctl member add`, has that of its cluster. */
+/**
+ * Whether the sender's token differs from ours. A member that has none, as after `etcdctl member add`, has that of its cluster. Once we
+ * have a cluster of our own, another stays another, whatever becomes of the tokens.
+ */
 export function hasOtherToken(state: ReplicaState, { clusterId, hello }: Sender): boolean {
-  return hello?.token === undefined ? state.founding.otherClusters.has(clusterId) : isOtherToken(state, hello.token);
+  const goesByCluster = hello?.token === undefined || hasIdentity(state);
+  return isOtherToken(state, hello?.token) || (goesByCluster && state.founding.otherClusters.has(clusterId));
 }
 
 /** Whether it is too early to believe a member without a token: those of its cluster that have one may not have called yet. */

@@ -55,6 +55,8 @@ export type Hello = {
   readonly to?: string;
   /** The sender's cluster token, if it was given one. It travels in those headers too, from 0.10.0 on. */
   readonly token?: string;
+  /** Set by the receiver's links: the sender may be a user and no server. Nothing else comes from it, and it is never answered. */
+  readonly isUnproved?: boolean;
   readonly diskId: DiskId;
   /** How often the server started on this disk. */
   readonly boot: number;

@@ -84,6 +84,8 @@ export type ReplicaOptions = {
   readonly foundingWaitMs?: number;
   /** Tells this server's cluster from another that lists its address (`membership/token.ts`). */
   readonly token?: string | undefined;
+  /** The clusters that have shown another token in earlier lives on this disk. */
+  readonly otherClusters?: readonly ClusterId[] | undefined;
   /** Whether an empty server was told that its cluster exists, and so takes no part in a founding. */
   readonly onlyJoins?: boolean;
   /** A coordinator hands over to a voter whose priority is higher. Default 0. */
@@ -599,7 +601,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
       replaced: new Set(),
       callers: new Map(),
       claimants: new Set(),
-      otherClusters: new Set(),
+      otherClusters: new Set(options.otherClusters),
       otherSecretAt: NEVER,
       reserved: [],
       startedAt: 0,

@@ -8,6 +8,7 @@ import { test } from "node:test";
 import { credentials } from "@grpc/grpc-js";
 import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
 import { type Made, make } from "../../../src/main/testing/made-certificates.js";
+import { ADDRESS, LACKS_NAME, NAME } from "../../client/etcd/runbooks/addresses.js";
 import { play } from "../../client/etcd/runbooks/play.js";
 import { ELECT, getMessage, RawChannel } from "../../support/grpc-call.js";
 import { Host } from "../../support/host.js";
@@ -124,6 +125,7 @@ test("one CA: a user's certificate does not take the place of a member that is d
 const HOSTLESS = "--peer-client-cert-file caller.crt --peer-client-key-file caller.key";
 for (const [name, pki, start, options] of [
   ["one CA", ONE_CA, {}, { skip }],
+  ["one CA, and a peer_client_cert without a host", ONE_CA, { more: HOSTLESS }, FULL],
   ["two CAs, and a peer_client_cert without a host", TWO_CAS, { more: HOSTLESS }, FULL],
   ["one CA, that certificate, and peer_names", ONE_CA, { more: `${HOSTLESS} --peer-cert-allowed-cn caller` }, FULL],
   ["one CA, and peer_cert_hosts", ONE_CA, { more: "--peer-cert-allowed-hostname 127.0.0.1,127.0.0.2,127.0.0.3" }, FULL],
@@ -151,16 +153,14 @@ for (const [name, pki, start, options] of [
   );
 }
 
-test("one CA and one secret: a peer_client_cert needs no host", FULL, () =>
+test("one CA: a reserved server joins under another spelling of its address", { skip: FULL.skip || LACKS_NAME }, () =>
   play("Synod", async (host) => {
     await provide(host, ONE_CA);
-    for (const n of [1, 2, 3]) {
-      host.start(member(n, [1, 2, 3], { secret: 1, more: HOSTLESS }));
-    }
-    await host.repeat(`${at(3)} put city Paris`);
-    for (const n of [1, 2]) {
-      await host.repeat(`${secretOf(1)} ETCDCTL_CERT= ETCDCTL_KEY= synod handover 127.0.0.${n}:$P0 --endpoints 127.0.0.3:$C0`);
-    }
+    save(host, await signed("s2", root, [NAME, ADDRESS]));
+    host.start(member(1, [1]));
+    await host.repeat(`etcdctl member add s2 --learner --peer-urls https://${NAME}:$P1`);
+    host.start(joiner(ADDRESS, "s2", 2));
+    await host.repeat("etcdctl member list", /, started,.*true\n/);
   }),
 );
 
@@ -199,10 +199,10 @@ for (const [name, pki, start, back] of [
   );
 }
 
-test("one CA: the first member of a grown cluster bootstraps no second store after the loss of its data", FULL, () =>
+test("one CA: the first member of a grown cluster is no second store after the loss of its data", FULL, () =>
   play("Synod", async (host) => {
     await provide(host, ONE_CA);
-    const first = host.start(member(1, [1]));
+    host.start(member(1, [1]));
     await host.repeat("etcdctl put city Paris");
     for (const list of [
       [1, 2],
@@ -212,7 +212,16 @@ test("one CA: the first member of a grown cluster bootstraps no second store aft
       host.start(member(list.length, list, { joins: true }));
       await votersAre(host, list.length);
     }
-    await first.status("SIGKILL");
+    await host.stop("SIGKILL");
+    await host.run("rm -r d1");
+    const second = host.start(member(1, [1]));
+    await host.repeat("etcdctl put city Oslo");
+    for (const n of [2, 3]) {
+      host.start(member(n, [1, 2, 3], { joins: true }));
+    }
+    await host.repeat("synod status || true", /does\s+not\s+serve\s+while\s+it\s+is\s+called/);
+    await host.refused("env ETCDCTL_COMMAND_TIMEOUT=1s etcdctl put city Bern");
+    await second.status("SIGKILL");
     await host.run("rm -r d1");
     const wiped = host.start(member(1, [1], { more: "--founding-wait-ms 3000" }));
     await host.repeat("synod status || true", /bootstraps no\s+cluster/);

@@ -4,6 +4,7 @@
  * it in and has checked it.
  */
 
+import type { ClusterId } from "../../../paxos/terms/ids.js";
 import { PRIORITY_MAX } from "../../../paxos/terms/message.js";
 import { TXN_OPERATIONS_HIGHEST } from "../../kv/limits.js";
 
@@ -538,6 +539,8 @@ export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
   readonly join: readonly string[];
   /** A digest of cluster_token, so that any text fits into a header. */
   readonly clusterToken?: string | undefined;
+  /** From the data directory: the clusters that have called with another token. */
+  readonly otherClusters?: readonly ClusterId[];
   /** Whether an empty server takes no part in a founding: it has etcd's state `existing`, or its `founded_file` exists. */
   readonly onlyJoins?: boolean;
   /** Whether a joining server asks to vote once it has caught up. Default true. */

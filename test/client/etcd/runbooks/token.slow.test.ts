@@ -41,6 +41,24 @@ for (const store of ["etcd", "Synod"] as const) {
   );
 }
 
+test(
+  "a cluster that has stayed apart does so without its token too, and the last release opens its directory",
+  { skip: released.lack ?? false },
+  () =>
+    play("Synod", async (host) => {
+      await startProd(host);
+      const first = host.start(STAGING);
+      await host.repeat(`${AT_2} put own key; ls new/member/other-cluster-*`);
+      await first.status("SIGKILL");
+      const second = host.start(STAGING.replace(" --initial-cluster-token staging", ""));
+      await second.prints(/calls from another cluster, with another token/);
+      await host.repeat(`${AT_2} put own key`);
+      await host.stop();
+      host.start(STAGING.replace(" etcd ", ` node ${released.program} server `));
+      await host.repeat(`${AT_2} get own`, /key/);
+    }),
+);
+
 test("a changed token stops no member, and a wiped one joins by a member with its token", () =>
   play("Synod", async (host) => {
     const [first] = await startProd(host);
