@@ -2,6 +2,7 @@
 
 import { MILLIS_A_SECOND } from "../../base/time.js";
 import { SERVER } from "../../core/kv/auth/model.js";
+import { type EndedLink, logoutLeaseOf } from "../../core/kv/leases/logout-leases.js";
 import { LEASE_TTL_SECONDS_MAX } from "../../core/kv/limits.js";
 import type { Reply } from "../../core/kv/operations/reply.js";
 import type { Server } from "../../core/server/server.js";
@@ -11,7 +12,6 @@ import { GRPC_STATUS } from "../../grpc/terms/status.js";
 import { Admin } from "../gen/admin_pb.js";
 import { isFailure, type Logins, TOKEN_LENGTH_MAX } from "../rpc/auth/logins.js";
 import type { Call } from "../rpc/calls.js";
-import { type EndedLink, logoutLeaseOf } from "../rpc/logout-leases.js";
 import { cold, type Rpc } from "../rpc/rpc.js";
 import { ofStoreError, Refusal } from "../rpc/terms/etcd-errors.js";
 

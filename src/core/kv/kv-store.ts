@@ -106,7 +106,7 @@ export interface HistoryImage {
   versions(): Iterable<Pair | undefined>;
   /** The same without an object for each. A list is a slice of work, may be empty, and is valid until the next. */
   slices(): Iterable<PairList>;
-  /** By their ids, as unsigned numbers. */
+  /** By their ids, as unsigned numbers. The console's logouts are left out: a link is good for one cluster only. */
   leases(): Iterable<PortableLease | undefined>;
   close(): void;
 }

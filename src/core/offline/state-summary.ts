@@ -8,6 +8,7 @@ import { type Load, readDatabase } from "../etcd-file/import.js";
 import { writeRole, writeUser } from "../etcd-file/records.js";
 import type { UserListing } from "../kv/auth/model.js";
 import type { KvStore } from "../kv/kv-store.js";
+import { isLogoutId } from "../kv/leases/logout-leases.js";
 import type { LeaseId, Pair } from "../kv/model.js";
 import type { FileSystem } from "../ports/file.js";
 import { aboutBackup } from "./backup-file.js";
@@ -73,7 +74,10 @@ class Tally implements Load {
   private readonly scratch = new Uint8Array(64 * 1024);
 
   addLease(id: LeaseId, ttlSeconds: number): void {
-    this.leases.set(id, hashWords(encodeFields([id, ttlSeconds], this.scratch), 0));
+    // A file may hold a logout, but a store's image does not.
+    if (!isLogoutId(id)) {
+      this.leases.set(id, hashWords(encodeFields([id, ttlSeconds], this.scratch), 0));
+    }
   }
 
   addVersion({ key, value, createRevision, modRevision, version, lease }: Pair): void {

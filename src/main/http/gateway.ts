@@ -15,9 +15,9 @@ import {
 import type { Socket } from "node:net";
 import type { DescMethod } from "@bufbuild/protobuf";
 import { Watch } from "../../api/gen/etcd/rpc_pb.js";
-import { type EndedLink, logoutLeaseOf } from "../../api/rpc/logout-leases.js";
 import { type Rpc, routesOf } from "../../api/rpc/rpc.js";
 import type { Failure } from "../../api/rpc/terms/failure.js";
+import { type EndedLink, logoutLeaseOf } from "../../core/kv/leases/logout-leases.js";
 import type { Server } from "../../core/server/server.js";
 import type { Conversation } from "../../grpc/connections.js";
 import type { HttpHandler, HttpStream } from "../../grpc/http-stream.js";

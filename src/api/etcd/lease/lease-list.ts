@@ -2,8 +2,8 @@
 
 import { fieldBytes, int64Bytes } from "../../../base/field-writer.js";
 import type { LeaseKeys } from "../../../core/kv/kv-store.js";
+import { isLogout } from "../../../core/kv/leases/logout-leases.js";
 import type { Server } from "../../../core/server/server.js";
-import { isLogoutLease } from "../../rpc/logout-leases.js";
 import { keysIn } from "../../rpc/long/forms.js";
 import { LongAnswer } from "../../rpc/long/long-answer.js";
 import { fixed, items, message, type Part } from "../../rpc/long/parts.js";
@@ -26,7 +26,7 @@ export function withLeases(server: Pick<Server, "store" | "clock">, head: Uint8A
   const copy = (): boolean => {
     for (let left = STEP_LEASES; left > 0 && isWanted && !image.done; left--) {
       const lease = image.next();
-      if (lease !== undefined && !isLogoutLease(lease.id)) {
+      if (lease !== undefined && !isLogout(lease)) {
         ids[count++] = lease.id;
         bytes += fieldBytes(int64Bytes(lease.id));
       }

@@ -4,6 +4,7 @@
  */
 
 import { MICROS_A_MILLI, MILLIS_A_SECOND } from "../../../base/time.js";
+import { isLogoutId } from "../../../core/kv/leases/logout-leases.js";
 import { LEASE_TTL_SECONDS_MAX } from "../../../core/kv/limits.js";
 import { type LeaseId, leaseId, NO_LEASE } from "../../../core/kv/model.js";
 import type { Reply } from "../../../core/kv/operations/reply.js";
@@ -16,7 +17,6 @@ import * as wire from "../../gen/etcd/rpc_pb.js";
 import { type Call, ReadCall, WriteCall } from "../../rpc/calls.js";
 import { fail } from "../../rpc/handlers.js";
 import { noteLeaseUser } from "../../rpc/lease-users.js";
-import { isLogoutLease } from "../../rpc/logout-leases.js";
 import { decode, encode } from "../../rpc/messages.js";
 import { type Rpc, raw, streaming } from "../../rpc/rpc.js";
 import { SessionTokens } from "../../rpc/session-token.js";
@@ -82,7 +82,7 @@ class LeaseService {
       throw refusal("lease-ttl-too-large", LEASE_TTL_SECONDS_MAX);
     }
     const lease = ID === NO_LEASE ? drawLeaseId(this.random) : leaseId(ID);
-    if (isLogoutLease(lease)) {
+    if (isLogoutId(lease)) {
       throw refusal("lease-exists");
     }
     noteLeaseUser(this.server, lease, call.responder.caller.address);
@@ -97,7 +97,7 @@ class LeaseService {
 
   revoke(message: Uint8Array, call: Call): void {
     const lease = leaseId(decode(wire.LeaseRevokeRequestSchema, message).ID);
-    if (isLogoutLease(lease)) {
+    if (isLogoutId(lease)) {
       throw refusal("lease-not-found");
     }
     const encodeReply = ({ revision }: Reply): Uint8Array =>

@@ -8,6 +8,7 @@ import { type RowOrder, SortedRows } from "../index/sorted-rows.js";
 import type { HistoryImage, PortableLease } from "../kv-store.js";
 import { LEASE_TIMING, secondsPassed } from "../leases/beats.js";
 import type { Lease, LeaseImage } from "../leases/lease-table.js";
+import { isLogout } from "../leases/logout-leases.js";
 import { FIRST_KEY, OPEN_END, type Pair, revision } from "../model.js";
 import { eachPair } from "../operations/reply-pairs.js";
 import type { Mvcc } from "../versions/mvcc.js";
@@ -101,7 +102,7 @@ function* rowsAt(mvcc: Mvcc, at: number, writtenLast: number): Paced<Row> {
 function* gather(image: LeaseImage, leases: Lease[]): Paced<number> {
   for (let steps = 1; !image.done; steps++) {
     const lease = image.next();
-    if (lease !== undefined) {
+    if (lease !== undefined && !isLogout(lease)) {
       yield leases.push(lease) - 1;
     }
     if (steps % SLICE_UNITS === 0) {

@@ -1,9 +1,10 @@
 /**
  * The cluster remembers the logout of a console's link by a lease without keys, which outlasts the link. Any user may revoke such a lease,
- * so these have ids of their own, which no client can grant, revoke or list.
+ * so these have ids of their own, which no client can grant or revoke. etcd's API neither lists nor exports them.
  */
-import { MILLIS_A_SECOND } from "../../base/time.js";
-import { type LeaseId, leaseId } from "../../core/kv/model.js";
+import { MILLIS_A_SECOND } from "../../../base/time.js";
+import { type LeaseId, leaseId } from "../model.js";
+import type { Lease } from "./lease-table.js";
 
 /** A token of `synod console` that was logged out: when it expires, and how long that is from now. */
 export type EndedLink = { readonly endsAtMs: number; readonly leftMs: number };
@@ -16,6 +17,11 @@ export function logoutLeaseOf(endsAtMs: number): LeaseId {
   return leaseId((MARK << 32n) | BigInt.asUintN(32, BigInt(endsAtMs / MILLIS_A_SECOND)));
 }
 
-export function isLogoutLease(id: LeaseId): boolean {
+export function isLogoutId(id: LeaseId): boolean {
   return id < 0n && id >> 32n === MARK;
+}
+
+/** One with keys is a client's, which may have chosen its id under etcd. */
+export function isLogout({ id, keyCount }: Lease): boolean {
+  return keyCount === 0 && isLogoutId(id);
 }
