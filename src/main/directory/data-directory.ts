@@ -8,6 +8,7 @@ import type { FileSystem } from "../../core/ports/file.js";
 import type { ServerConfig } from "../../core/server/terms/config.js";
 import { BALLAST_FILE, END_NOTE_FILE, writeAt } from "../../core/storage/directory/layout.js";
 import { failureOfPlace, StorageFailure, unlessDamaged } from "../../core/storage/storage-failure.js";
+import { DATA_DIR_PARENT, directoryNameOf } from "../settings/server-config.js";
 
 export const MEMBER = "member";
 /** Shows that a flat directory has had the file `member`, so that a script that deletes it to wipe the server is noticed. */
@@ -64,7 +65,7 @@ export async function findStore(fileSystem: FileSystem, dataDir: string, layout:
 }
 
 /** Throws if the directory is not what its operator takes it for: a wipe has missed the data, or the path is one level off. */
-export async function refuseMistaken(fileSystem: FileSystem, dataDir: string): Promise<void> {
+export async function refuseMistaken(fileSystem: FileSystem, { dataDir, paxosAddress }: ServerConfig): Promise<void> {
   const inside = (name: string) => namesIn(fileSystem, `${dataDir}/${name}`);
   const refuse = (problem: string, remedy: string): never => {
     throw new StorageFailure("foreign", problem, { path: dataDir, remedy });
@@ -82,10 +83,14 @@ export async function refuseMistaken(fileSystem: FileSystem, dataDir: string): P
     );
   } else if (!names || holdsStore(names) || (await inside(MEMBER))?.length) {
     return;
-  } else if (holdsStore(await inside("data")) || holdsStore(await inside(`data/${MEMBER}`))) {
-    refuse("not a data directory of Synod, but it holds one", `Name ${dataDir}/data, or move that away.`);
   } else if ((await inside("snap"))?.includes("db")) {
     refuse(`this is the folder ${MEMBER} of a data directory of etcd`, "Name the directory above it.");
+  }
+  // The folder of `synod up`, and this server's default directory.
+  for (const inner of ["data", directoryNameOf(paxosAddress), `${DATA_DIR_PARENT}/${directoryNameOf(paxosAddress)}`]) {
+    if (holdsStore(await inside(inner)) || holdsStore(await inside(`${inner}/${MEMBER}`))) {
+      refuse("not a data directory of Synod, but it holds one", `Name ${dataDir}/${inner}, or move that away.`);
+    }
   }
 }
 

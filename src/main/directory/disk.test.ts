@@ -31,6 +31,8 @@ for (const layout of ["flat", "member"]) {
   test(`a path that is one level off founds no empty store, with the layout ${layout}`, async (t) => {
     await rejects(isNew(layout, directoryWith(t, "data/synod-format")), /but it holds one/);
     await rejects(isNew(layout, directoryWith(t, "data/member/synod-format")), /but it holds one/);
+    await rejects(isNew(layout, directoryWith(t, "127.0.0.1_2380/synod-format")), /but it holds one/);
+    await rejects(isNew(layout, directoryWith(t, "synod-data/127.0.0.1_2380/member/synod-format")), /but it holds one/);
     await rejects(isNew(layout, directoryWith(t, "member/member/synod-format")), /one level too deep/);
     await rejects(isNew(layout, directoryWith(t, "snap/db", "wal/0-0.wal")), /folder member of a data directory of etcd/);
   });

@@ -38,7 +38,7 @@ export type Disk = {
 export async function openDisk(config: ServerConfig, fileSystem: FileSystem, onProgress?: OnProgress): Promise<Disk> {
   const { dataDir, dataLayout } = config;
   try {
-    await refuseMistaken(fileSystem, dataDir);
+    await refuseMistaken(fileSystem, config);
     const store = await findStore(fileSystem, dataDir, dataLayout);
     const notes = await takeEtcdData(config, fileSystem, store);
     await finishForcing(fileSystem, store);

@@ -3,13 +3,13 @@
  * store, and must not serve an empty one in its place.
  */
 import { existsSync, readdirSync } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { isLoopback, splitAddress } from "../../base/address.js";
 import type { ServerConfig } from "../../core/server/terms/config.js";
 import { isInUse } from "../../terminal/input/path.js";
 import { hasData } from "../settings/has-data.js";
 import { SettingError } from "../settings/raw-settings.js";
-import { directoryNameOf } from "../settings/server-config.js";
+import { DATA_DIR_PARENT, directoryNameOf } from "../settings/server-config.js";
 import type { Sources } from "../settings/sources/read-sources.js";
 
 /** Throws `SettingError` if a server without `data_dir` would bootstrap a store on a network, or beside one that may be its own. */
@@ -19,7 +19,7 @@ export function checkDefaultDirectory(config: ServerConfig, { layers, configFold
   if (layers.some((layer) => layer.has("data_dir")) || onlyJoins || hasData(dataDir)) {
     return;
   }
-  const parents = [dirname(dataDir), resolve(configFolder, basename(dirname(dataDir)))];
+  const parents = [dirname(dataDir), resolve(configFolder, DATA_DIR_PARENT)];
   const former = parents.flatMap((parent) => formerStoresIn(parent, config))[0];
   if (former !== undefined) {
     throw new SettingError(

@@ -49,7 +49,7 @@ export type ResolveOptions = {
 export type ShowOptions = Pick<ResolveOptions, "layers" | "workingDir" | "openFiles">;
 
 const DEFAULT_ORIGIN: Origin = { layer: "default", where: "default" };
-const DATA_DIR_PARENT = "synod-data";
+export const DATA_DIR_PARENT = "synod-data";
 /** Limits that etcd takes at any height. A value above their range is lowered with a warning, so that the server starts as etcd would. */
 export const LOWERED = [
   "max_request_bytes",
