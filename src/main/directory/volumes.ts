@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { StorageFailure } from "../../core/storage/storage-failure.js";
+import { hasData } from "../settings/has-data.js";
 
 /** The working directory of deploy/Dockerfile. */
 const OF_IMAGE = "/var/lib/synod";
@@ -21,7 +22,7 @@ export function checkVolume(dataDir: string, workingDir: string): readonly strin
   }
   const problem = `is on no volume, and is lost with this container; the volume ${volumeOf(meant)} is unused`;
   const setting = `ETCD_DATA_DIR=${meant} (or --data-dir, if you give that)`;
-  if (existsSync(join(path, "member")) || existsSync(join(path, "synod-format"))) {
+  if (hasData(path)) {
     return [`${path} ${problem}. Save a snapshot, restore it to ${meant}, and set ${setting}.`];
   }
   throw new StorageFailure("foreign", `this directory ${problem}`, { path, remedy: `Set ${setting}.` });
