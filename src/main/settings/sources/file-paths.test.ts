@@ -1,6 +1,6 @@
 /** Where the paths of Synod's file of settings lead. */
 import assert from "node:assert/strict";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { temporaryFolder } from "../../../base/testing/temporary-folder.js";
@@ -61,4 +61,23 @@ test("other files there do not, nor does a path that is overridden, or in use at
   const both = withFile("secret_file: file");
   writeFileSync(join(dirname(both.flags.config), "file"), "");
   assert.doesNotThrow(() => resolve(both));
+});
+
+test("no store begins at a path that a link to the file makes ambiguous", (context) => {
+  workIn(context, "real/etc/other", "links/other");
+  symlinkSync("../real/etc/conf", "links/conf");
+  symlinkSync("conf", "real/etc/beside");
+  symlinkSync("../real/etc", "links/folder");
+  const start = (config: string, dataDir: string) => {
+    writeFileSync("real/etc/conf", `data_dir: ${dataDir}\nsecret_file: secret`);
+    return { text: THREE, flags: { config } };
+  };
+  assert.match(refusal(start("links/conf", "data")), /links\/data or \S+real\/etc\/data.*\| data_dir: \//);
+  assert.match(refusal(start("links/folder/conf", "../data")), /links\/data or \S+real\/data/);
+  for (const [config, dataDir] of Object.entries({ "links/conf": "/data", "real/etc/beside": "data", "links/folder/conf": "data" })) {
+    assert.doesNotThrow(() => resolve(start(config, dataDir)));
+  }
+  mkdirSync("links/data");
+  writeFileSync("links/data/synod-format", "");
+  assert.doesNotThrow(() => resolve(start("links/conf", "data")));
 });

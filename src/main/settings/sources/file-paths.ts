@@ -1,6 +1,6 @@
 /** Relative paths in Synod's file of settings begin at that file, so that a server finds its data from any working directory. */
-import { existsSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+import { existsSync, realpathSync } from "node:fs";
+import { dirname, normalize, resolve } from "node:path";
 import { isRereadable } from "../../../terminal/input/rereadable.js";
 import { hasData } from "../has-data.js";
 import { type RawSettings, type RawValue, SettingError, spelled, throwAll } from "../raw-settings.js";
@@ -47,4 +47,25 @@ export function refuseFormerPlaces(settings: RawSettings, folder: string): void 
     );
   });
   throwAll(errors);
+}
+
+/**
+ * A link gives a file two folders, and so a relative `data_dir` two meanings. Throws `SettingError` before a store begins at either.
+ * Paths cannot simply begin at the link's target: Kubernetes replaces that folder at each change of a ConfigMap.
+ */
+export function refuseAmbiguousStore(raw: RawValue | undefined, file: string): void {
+  const written = String(raw?.value ?? "");
+  const byLink = resolve(dirname(file), written);
+  if (!BEFORE_PATH.test(written) || !isRereadable(file) || hasData(byLink)) {
+    return;
+  }
+  const realFolder = dirname(realpathSync(file));
+  const [upwards = ""] = /^(\.\.(\/|$))*/.exec(normalize(written)) ?? [];
+  if (realpathSync(resolve(dirname(file), upwards)) !== resolve(realFolder, upwards)) {
+    const byTarget = resolve(realFolder, written);
+    throw new SettingError(
+      `data_dir (${raw?.origin.where}) may mean ${byLink} or ${byTarget}, because a link leads to that file`,
+      `${spelled("data_dir", `'${byTarget}'`, raw?.origin)}\nor another full path`,
+    );
+  }
 }

@@ -12,7 +12,7 @@ import { settingNamed } from "../settings.js";
 import type { Discovery } from "./etcd/discovery.js";
 import type { Given, Value } from "./etcd/given.js";
 import { etcdTranslator } from "./etcd/translate.js";
-import { folderOf, refuseFormerPlaces, withFolder } from "./file-paths.js";
+import { folderOf, refuseAmbiguousStore, refuseFormerPlaces, withFolder } from "./file-paths.js";
 import { readConfigFile } from "./files.js";
 import { fromEnvironment, fromFile, fromFlags, fromText, type YamlReader } from "./sources.js";
 import { checkStrayVariables } from "./stray-variables.js";
@@ -76,6 +76,9 @@ export function readSources(text: string | undefined, flags: Flags, environment:
   const unread = [secret && "secret_file", rootPassword && "root_password_file"];
   const inEffect = [...ofFile].filter(([name, [raw]]) => settings.get(name)?.[0]?.origin === raw?.origin && !unread.includes(name));
   refuseFormerPlaces(new Map(inEffect), configFolder);
+  if (path !== undefined) {
+    refuseAmbiguousStore(new Map(inEffect).get("data_dir")?.[0], readPath(path, where));
+  }
   return {
     layers: [withPaths(settings, warn)],
     layersFor: (...known) => [withPaths(translate(...known).settings, warn)],
