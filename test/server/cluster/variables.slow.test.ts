@@ -11,8 +11,8 @@ test("a variable that would be dropped stops the start, before any data is made"
   const refusal = (variable: string, flags: string) => desk.fails(`${variable} timeout 20 synod server ${flags}`);
   match(await refusal("ETCD_ROOT_PASSWD=sesame", AS_ETCD), /^try: ETCD_ROOT_PASSWORD /m);
   match(await refusal("SYNOD_ROOT_PASSWD=sesame", AS_ETCD), /^try: SYNOD_ROOT_PASSWORD /m);
-  match(await refusal("SYNOD_DATADIR=volume", OWN), /^try: SYNOD_DATA_DIR /m);
-  match(await refusal("ETCD_DATA_DIR=volume", OWN), /^try: SYNOD_DATA_DIR /m);
+  match(await refusal("SYNOD_DATADIR=volume", OWN), /^try: removing it.*SYNOD_DATA_DIR /ms);
+  match(await refusal("ETCD_DATA_DIR=volume", OWN), /^try: removing it.*SYNOD_DATA_DIR /ms);
   doesNotMatch(await desk.run("ls"), /volume|synod-data|\.etcd/);
 });
 

@@ -18,6 +18,14 @@ const MEANT = {
   ETCD_ROOT_PASSWD: "ETCD_ROOT_PASSWORD",
   ETCD_ROOT_PASS: "ETCD_ROOT_PASSWORD",
   ETCD_ROOT_PWD_FILE: "ETCD_ROOT_PASSWORD_FILE",
+  ETCD_ROOT_PASWRD: "ETCD_ROOT_PASSWORD",
+  ETCD_ROOT_PASSWORD_PATH: "ETCD_ROOT_PASSWORD_FILE",
+  ECTD_ROOT_PASSWORD: "ETCD_ROOT_PASSWORD",
+  SYNDO_ROOT_PASSWORD: "SYNOD_ROOT_PASSWORD",
+  ETCD_OPEN_TO_ALL: "SYNOD_OPEN_TO_ALL",
+  ETCD_TRUSTED_CA: "ETCD_TRUSTED_CA_FILE",
+  ETCD_CLIENT_CA_FILE: "ETCD_TRUSTED_CA_FILE",
+  ETCD_CLIENT_TRUSTED_CA_FILE: "ETCD_TRUSTED_CA_FILE",
   ETCD_DATADIR: "ETCD_DATA_DIR",
   ETCD_DATA_DIRECTORY: "ETCD_DATA_DIR",
   ETCD_CERT_FLIE: "ETCD_CERT_FILE",
@@ -37,11 +45,22 @@ test("a misspelt variable is refused with the right name, and without its value"
   for (const [name, meant] of Object.entries(MEANT)) {
     for (const start of STARTS) {
       const text = refusal({ ...start, env: { [name]: "sesame" } });
-      assert.match(text, new RegExp(`^the variable ${name} .* \\| ${meant} in its place`));
+      assert.match(text, new RegExp(`^the variable ${name} .* \\| .*${meant} in its place`, "s"));
       assert.doesNotMatch(text, /sesame/);
     }
   }
-  assert.match(refusal({ text: THREE, env: { SYNOD_DATADIR: "d" } }), /first move its data/);
+});
+
+test("the first advice never moves a running store", () => {
+  for (const name of ["SYNOD_DATADIR", "ETCD_DATA_DIR"]) {
+    assert.match(refusal({ text: `${THREE} data_dir:'a'`, env: { [name]: "b" } }), /\| removing it, .*move the files.* SYNOD_DATA_DIR /s);
+  }
+});
+
+test("etcd's file refuses a setting of Synod, also with hyphens", () => {
+  for (const key of ["open_to_all", "open-to-all", "admin-from"]) {
+    assert.match(refusal({ flags: { configFile: temporaryFile("etcd.yml", `${key}: false`) } }), /goes to --config/, key);
+  }
 });
 
 test("every setting is known by a typo, as a variable and as a key of etcd's file", () => {
@@ -57,7 +76,6 @@ test("beside Synod's addresses, every variable of etcd that has an effect is ref
   for (const name of IN_EFFECT.map(etcdVariableOf)) {
     assert.match(refusal({ text: THREE, env: { [name]: "x" } }), new RegExp(`^${name} .* cannot be combined with my_addr`));
   }
-  assert.match(refusal({ text: `${THREE} data_dir:'a'`, env: { ETCD_DATA_DIR: "b" } }), /\| SYNOD_DATA_DIR .*first move its data/s);
 });
 
 test("a variable passes if it is empty, or its value is in effect", () => {
@@ -84,15 +102,20 @@ const OF_OTHERS = {
   "images and scripts": named(
     "ETCD_",
     `VERSION VER UNSUPPORTED_ARCH IMAGE IMAGE_TAG IMAGE_URL STATIC_POD_VERSION OPTS ARGS HOME DIR PATH BIN LOG_DIR SSL_DIR CERT_DIR PKI_DIR
-    BACKUP_DIR SNAPSHOT_DIR CLUSTER CLUSTER_SIZE CLUSTER_NAME NODES HOSTNAME IP CLIENT_PORT PEER_PORT NAME_1 CREDS CLIENT_DEBUG`,
+    BACKUP_DIR SNAPSHOT_DIR CLUSTER CLUSTER_SIZE CLUSTER_NAME NODES HOSTNAME IP CLIENT_PORT PEER_PORT NAME_1 CREDS CLIENT_DEBUG
+    LISTEN_CLIENT_PORT ADVERTISE_CLIENT_HOST INITIAL_CLUSTER_SIZE DISCOVERY_URL DATA_DISK CA_KEY_FILE SERVER_CERT_FILE ROOT_PATH`,
   ),
   "clients of etcd": named(
     "ETCD_",
     `ENDPOINTS ENDPOINT HOST HOSTS PORT URL URLS SERVERS SCHEME PROTOCOL USER USERNAME PASSWORD PASS TOKEN CA CACERT CA_CERT CA_CERT_FILE
-    CERT KEY CLIENT_CERT CLIENT_KEY PREFIX NAMESPACE TIMEOUT DIAL_TIMEOUT TTL LOCK_KEY LOCK_REV WATCH_KEY WATCH_VALUE`,
+    CERT KEY CLIENT_CERT CLIENT_KEY PREFIX NAMESPACE TIMEOUT DIAL_TIMEOUT TTL LOCK_KEY LOCK_REV WATCH_KEY WATCH_VALUE
+    CONNECTION_TIMEOUT CLIENT_CERT_PATH CACERT_FILE`,
   ),
   etcdctl: named("ETCDCTL_", "API ENDPOINTS CACERT CERT KEY USER PASSWORD DATA_DIR"),
-  "programs beside Synod": named("SYNOD_", "VERSION IMAGE HOME DIR HOST PORT URL USER PASSWORD TOKEN CA CACERT TIMEOUT PREFIX ETCD"),
+  "programs beside Synod": named(
+    "SYNOD_",
+    "VERSION IMAGE HOME DIR HOST PORT URL USER PASSWORD TOKEN CA CACERT TIMEOUT PREFIX ETCD PEER_PORT",
+  ),
 };
 
 for (const [owner, names] of Object.entries(OF_OTHERS)) {

@@ -4,17 +4,30 @@
  */
 import { nearest } from "../../../base/suggest.js";
 
-/** Stricter than for a suggestion, because a wrong guess stops a start: CACERT is no misspelt CERT. */
-const LETTERS_PER_TYPO = 4;
+/** Stricter than for a suggestion, because a wrong guess stops a start: CONNECTION_TIMEOUT is no misspelt ELECTION_TIMEOUT. */
+const LETTERS_PER_TYPO = 8;
+
+/** Other words for the settings without which a store is open, or lies elsewhere. */
+const SYNONYMS: ReadonlyArray<readonly [other: RegExp, usual: string]> = [
+  [/(?<=root[-_]?)p(a?s|w)[a-z]*/i, "password"],
+  [/(?<=password[-_]?)path$/i, "file"],
+  [/(?<=data[-_]?)(directory|folder|path)$/i, "dir"],
+  [/^(client_ca_file|(client_)?trusted_ca(_file|_path)?)$/i, "trusted_ca_file"],
+];
 
 /** The candidate that `name` was probably meant to be. */
 export function resembled(name: string, candidates: readonly string[]): string | undefined {
-  const usual = name.replace(/(pass(wd)?|pwd?)(?=[-_]file$|$)/i, "password").replace(/(?<=data[-_]?)(directory|folder|path)$/i, "dir");
+  const usual = SYNONYMS.reduce((text, [other, word]) => text.replace(other, word), name);
   return nearest(usual, candidates, LETTERS_PER_TYPO);
 }
 
-/** The hint for a name that should be `meant`. Earlier releases, and etcd, ran without its value. */
+/** The hint for a name that should be `meant`. Earlier releases, and etcd, ran without its value, so their data lies elsewhere. */
 export function correctionTo(meant: string): string {
-  const caution = /data.dir$/i.test(meant) ? "\nif this server has run before, first move its data to that directory" : "";
-  return `${meant} in its place, or removing it${caution}`;
+  if (!/data.dir$/i.test(meant)) {
+    return `${meant} in its place, or removing it`;
+  }
+  return (
+    "removing it, to keep the data_dir that `synod config show` then prints\n" +
+    `to use its value, first move the files of that data_dir there, if it has any; then put ${meant} in its place`
+  );
 }

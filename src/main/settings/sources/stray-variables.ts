@@ -7,7 +7,8 @@ import { variableOf as etcdVariableOf, type Given } from "./etcd/given.js";
 import { correctionTo, resembled } from "./misspelling.js";
 import { isOfKubernetes } from "./service-variables.js";
 
-const PREFIX = /^(SYNOD|ETCD)_/;
+/** Also with two letters swapped. Other near prefixes belong to others: ETCD1_NAME, SYNO_PASSWORD. */
+const PREFIX = /^(SYNOD|SNYOD|SYOND|SYNDO|ETCD|ECTD|ETDC)_/;
 const OF_PASSWORD = ["ETCD_ROOT_PASSWORD", "ETCD_ROOT_PASSWORD_FILE"];
 const OF_SYNOD = [...SETTINGS.map(variableOf), "SYNOD_CONFIG", "SYNOD_SECRET", "SYNOD_ROOT_PASSWORD"];
 const OF_ETCD = [...ETCD_FLAGS.flatMap(spellingsOf).map(etcdVariableOf), ...OF_PASSWORD];
@@ -16,8 +17,8 @@ const WITHOUT_EFFECT = ETCD_FLAGS.filter(({ rule }) => rule.kind === "ignored")
   .flatMap(spellingsOf)
   .map(etcdVariableOf);
 const OF_COMMANDS = /^SYNOD_(ENDPOINTS|(COMMAND|DIAL)_TIMEOUT|HISTORY|NOTIFY_FD|S3_\w+|UP)$/;
-/** They resemble settings, but belong to Bitnami's image, to clients such as Calico, or to a script that numbers its servers. */
-const OF_OTHER_PROGRAMS = /^ETCD_(CONF_FILE|CA_CERT_FILE)$|_\d+$/;
+/** They resemble settings, but belong to a script that numbers its servers. */
+const NUMBERED = /_\d+$/;
 
 /** The settings that are in effect, by Synod's names and by etcd's, and the file of Synod's settings. */
 type InEffect = { readonly settings: RawSettings; readonly given: Given; readonly file: string | undefined };
@@ -30,7 +31,7 @@ export function checkStrayVariables(environment: Environment, inEffect: InEffect
   );
   const values = valuesOf(environment, inEffect);
   const errors = stray.flatMap(([name, text]) => {
-    const meant = OF_OTHER_PROGRAMS.test(name) ? undefined : meantBy(name);
+    const meant = NUMBERED.test(name) ? undefined : meantBy(name);
     // A script may pass its own variable on, as in `--data-dir $ETCD_DATADIR`.
     return meant === undefined || WITHOUT_EFFECT.includes(meant) || values.get(meant) === text
       ? []
@@ -40,10 +41,10 @@ export function checkStrayVariables(environment: Environment, inEffect: InEffect
   return stray.length === 0 ? [] : [`Ignored, because no setting has such a name: ${stray.map(([name]) => name).join(", ")}.`];
 }
 
-/** Clients of etcd have variables such as ETCD_CERT and ETCD_KEY, so only a SYNOD_ variable is compared with both lists. */
+/** Clients of etcd have variables such as ETCD_CERT and ETCD_KEY, so only a SYNOD_ variable is compared with all settings. */
 function meantBy(name: string): string | undefined {
-  if (name.startsWith("ETCD_")) {
-    return resembledIn(OF_ETCD, name);
+  if (name.startsWith("E")) {
+    return resembledIn([...OF_ETCD, "SYNOD_OPEN_TO_ALL"], name);
   }
   const withOtherEnding = [name.replace(/_PATH$/, "_FILE"), name.replace(/_(FILE|PATH)$/, ""), `${name}_MS`, `${name}_BYTES`];
   return withOtherEnding.find((one) => OF_SYNOD.includes(one)) ?? resembledIn(OF_SYNOD, name) ?? resembledIn(OF_ETCD, name);

@@ -88,7 +88,7 @@ function ruleOfUnknown(key: string, name: string): Rule {
   const guess = key.includes(".") ? flag?.replace(/^\w+-cert-allowed-/, "allowed-") : flag;
   const remedy = guess ?? "leaving it out";
   const reason = "Synod knows no such key";
-  if (settingNamed(key) !== undefined) {
+  if (settingNamed(key.replaceAll("-", "_")) !== undefined) {
     return {
       kind: "refused",
       reason: "etcd has no such key",
