@@ -43,6 +43,7 @@ test("two members with TLS", { skip: LACKS_ETCDCTL, timeout: 240_000 }, async (c
 
   await context.test("clients with a certificate are served by both", async () => {
     await succeeds(etcdctl(0, "put city Paris"), /OK/, { cwd });
+    await succeeds(etcdctl(0, `member add cp1 --peer-urls https://${peer[1]}`), /added/, { cwd }); // as `kubeadm join` does
     await succeeds(etcdctl(1, "get city"), /Paris/, { cwd });
   });
   await context.test("clients without a certificate or without TLS are refused", async () => {
