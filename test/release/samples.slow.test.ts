@@ -74,11 +74,15 @@ async function command(...words: readonly string[]): Promise<void> {
   assert.equal(status, 0, stderr);
 }
 
-function checkExport(file: string, written: Written): Promise<void> {
+/** From 0.9.0 on, an export leaves out the keys that have a lease. */
+const WITHOUT_LEASED: readonly string[] = RELEASES.slice(RELEASES.indexOf("bc4b4688"));
+
+function checkExport(file: string, written: Written, commit: string): Promise<void> {
+  const exported = expectedAt(written).filter(({ lease }) => lease === "0" || !WITHOUT_LEASED.includes(commit));
   const texts = (pairs: readonly Pair[]): unknown => pairs.map(({ key, value }) => [key, value]);
   return withServer({ inMemory: true }, async (caller) => {
     await command("import", "", file, "--endpoints", caller.endpoint);
-    assert.deepEqual(texts(await pairsAt(caller)), texts(expectedAt(written)));
+    assert.deepEqual(texts(await pairsAt(caller)), texts(exported));
   });
 }
 
@@ -101,7 +105,7 @@ for (const commit of sampledCommits()) {
       });
     }
     for (const name of held("export.json", "export.yaml")) {
-      await t.test(`imported from ${name}`, () => checkExport(at(name), alone));
+      await t.test(`imported from ${name}`, () => checkExport(at(name), alone, commit));
     }
     if (cluster !== undefined) {
       await t.test("recovered from two of three servers that were killed amid writes", async () => {
