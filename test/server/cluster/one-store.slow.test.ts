@@ -132,7 +132,7 @@ test("new servers whose list has an address of another cluster stay out of it, u
   });
 });
 
-test("with etcd's flags a cluster of another token stays apart, until `member add` reserves its address", async () => {
+test("with etcd's flags a new cluster stays apart, until `member add` reserves its address and the tokens agree", async () => {
   await withCluster({ size: 2, starts: false }, async (cluster) => {
     const [prod, staging] = [cluster.server(0), cluster.server(1)];
     const start = ({ index, clientAddress, paxosAddress, dataDir }: ServerProcess, token: string): Running => {
@@ -152,6 +152,10 @@ test("with etcd's flags a cluster of another token stays apart, until `member ad
 
     const reservation = JSON.stringify({ peerURLs: [`http://${staging.paxosAddress}`] });
     assert.equal((await askHttp(prod.clientAddress, "/v3/cluster/member/add", reservation)).status, 200);
+    await assert.rejects(cluster.clientOf(1, { timeoutMs: 2500 }).get("k"), /cluster_token/);
+    await second.status("SIGTERM");
+    using third = start(staging, "prod");
+    await third.prints(/Joined the cluster/);
     assert.equal(await cluster.clientOf(1).get("k"), "prod");
   });
 });
