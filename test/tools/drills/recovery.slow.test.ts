@@ -42,7 +42,7 @@ async function recover(site: Site): Promise<void> {
   copy(first, "synod-data", first, "d0");
   const { command, patterns } = transcriptOf(filled(manual.block("recover"), { "d0 d1": "d0", "/srv": first.folder }));
   assertShows(await first.confirm(command), patterns);
-  first.start(filled(site.serverCommand(first), { "--data-dir synod-data": "--data-dir new" }));
+  first.start(filled(site.serverCommand(first), { "--data-dir ~/synod-data": "--data-dir new" }));
   await site.judge(site.servers().slice(0, 1), wanted);
   await second.run("rm -r synod-data");
   second.start(site.serverCommand(second));
