@@ -9,6 +9,8 @@ import { readVersion } from "../../main/package.js";
 import { rereadSecret } from "../../main/settings/operator-secret.js";
 import { openSecretFile, usualSecretFile } from "../../main/settings/secret-file.js";
 import { resolveServerConfig, showSettings } from "../../main/settings/server-config.js";
+import { ETCD_FLAGS, spellingsOf } from "../../main/settings/sources/etcd/flags.js";
+import { variableOf } from "../../main/settings/sources/etcd/given.js";
 import { checkFilesExist } from "../../main/settings/sources/named-files.js";
 import { loadSources } from "../../main/settings/sources/read-sources.js";
 import { asTyped, shellWord } from "../../terminal/as-typed.js";
@@ -36,6 +38,7 @@ export type Access = {
  * unless `forgets`. Creates the secret if there is none.
  */
 export async function prepareAccess({ servers }: UpPlan, saved: Protection | undefined, forgets: boolean): Promise<Access> {
+  dropEtcdVariables();
   const load = async () => ({ ...(await loadSources(servers[0]?.argument, {})), version: readVersion(), workingDir: process.cwd() });
   const lacking = lackingIn(protectionOf(showSettings(await load())), saved);
   const names = namesOf(lacking);
@@ -82,4 +85,17 @@ function openSecret(path: string): string {
     throw storageError(error) ?? error;
   }
   return readKeyText(path);
+}
+
+/** They describe another server, or belong to a client of etcd: `up` chooses the addresses and directories. Its servers would refuse them. */
+function dropEtcdVariables(): void {
+  const names = ETCD_FLAGS.flatMap(spellingsOf)
+    .map(variableOf)
+    .filter((name) => process.env[name]);
+  for (const name of names) {
+    delete process.env[name];
+  }
+  if (names.length > 0) {
+    warn(`synod up takes no variables of etcd's flags, and ignores ${names.join(", ")}`);
+  }
 }
