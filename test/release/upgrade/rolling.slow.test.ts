@@ -6,10 +6,11 @@ import assert from "node:assert/strict";
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
 import { LEASE_TIMING } from "../../../src/core/kv/leases/beats.js";
 import type { Cluster } from "../../support/cluster.js";
 import { synod } from "../../support/processes.js";
-import { RELEASES } from "../../support/release.js";
+import { LAST_RELEASE, RELEASES } from "../../support/release.js";
 import { useDefaultTimeouts } from "../../support/timeouts.js";
 import { until } from "../../support/wait.js";
 import {
@@ -98,7 +99,8 @@ async function upgradeFrom(release: Release, { cluster, start }: Mixed, t: TestC
 
 for (const commit of RELEASES.slice(RELEASES.indexOf("c147493d"))) {
   const release = await releaseOf(commit);
-  test(`from ${release.name}: one server at a time, and back`, { skip: release.skip }, (t) =>
+  const skip = (commit !== LAST_RELEASE && ONLY_IN_FULL) || release.skip;
+  test(`from ${release.name}: one server at a time, and back`, { skip }, (t) =>
     withRelease(release, { size: 3, settings: SETTINGS }, (mixed) => upgradeFrom(release, mixed, t)),
   );
 }

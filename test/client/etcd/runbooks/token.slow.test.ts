@@ -59,7 +59,7 @@ test(
     }),
 );
 
-test("a changed token stops no member, and a wiped one joins by a member with its token", () =>
+test("a changed token stops no member, and a wiped one joins by a member with its token", { skip: ONLY_IN_FULL }, () =>
   play("Synod", async (host) => {
     const [first] = await startProd(host);
     await first?.status("SIGTERM");
@@ -68,7 +68,8 @@ test("a changed token stops no member, and a wiped one joins by a member with it
     await host.run("rm -r d2");
     host.start(member(2, "prod"));
     await host.repeat(`${AT_2} get city`, /Rome/);
-  }));
+  }),
+);
 
 test("a wiped member with a token joins members of the last release, which name none", { skip: released.lack ?? false }, () =>
   play("Synod", async (host) => {
@@ -79,10 +80,11 @@ test("a wiped member with a token joins members of the last release, which name 
   }),
 );
 
-test("founded_file keeps a server with another token from a bootstrap", () =>
+test("founded_file keeps a server with another token from a bootstrap", { skip: ONLY_IN_FULL }, () =>
   play("Synod", async (host) => {
     await startProd(host);
     await host.run("touch founded");
     host.start(`${STAGING} --founded-file founded`);
     await host.repeat("ETCDCTL_ENDPOINTS=127.0.0.1:$C2 synod status || true", /cluster_token/);
-  }));
+  }),
+);
