@@ -8,19 +8,19 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { parseArgs } from "node:util";
-import { isRecent } from "../test/support/etcd.js";
-import { fail, flagsOf } from "../test/support/flags.js";
-import { HARDWARE_TEXT, MACHINE, RESULTS, writeFigures } from "../test/support/page.js";
-import { ROOT } from "../test/support/processes.js";
-import { awaitCalm, CALM_WAIT_MS_MAX } from "./common/calm.js";
-import { etcdIfAny, type System, synodAt } from "./common/systems.js";
-import { fullName } from "./common/text.js";
-import type { Pace } from "./throughput/contest.js";
-import { FULL, measureAll } from "./throughput/measure.js";
-import { headline, publishedTable, TABLES } from "./throughput/published.js";
-import { type Run, remarksText, writeLatest } from "./throughput/report.js";
-import { API_SERVER, pickRows } from "./throughput/rows.js";
-import { type Played, scenarioTable } from "./throughput/scenarios.js";
+import { isRecent } from "../test/support/etcd.ts";
+import { fail, flagsOf } from "../test/support/flags.ts";
+import { HARDWARE_TEXT, MACHINE, RESULTS, writeFigures } from "../test/support/page.ts";
+import { ROOT } from "../test/support/processes.ts";
+import { awaitCalm, CALM_WAIT_MS_MAX } from "./common/calm.ts";
+import { etcdIfAny, type System, synodAt } from "./common/systems.ts";
+import { fullName } from "./common/text.ts";
+import type { Pace } from "./throughput/contest.ts";
+import { FULL, measureAll } from "./throughput/measure.ts";
+import { headline, publishedTable, TABLES } from "./throughput/published.ts";
+import { type Run, remarksText, writeLatest } from "./throughput/report.ts";
+import { API_SERVER, pickRows } from "./throughput/rows.ts";
+import { type Played, scenarioTable } from "./throughput/scenarios.ts";
 
 const TRIAL: Pace = {
   ...FULL,

@@ -1,11 +1,11 @@
 /** Starts the web page. It must never write text of the cluster as markup: keys and values may hold anything. */
 import { render } from "preact";
-import { Members } from "./members/members.js";
-import { Relay } from "./members/relay.js";
-import { keepFocus } from "./shell/focus.js";
-import { Gate } from "./shell/gate.js";
-import { TabLogin } from "./shell/tab-login.js";
-import { applyTheme } from "./shell/theme.js";
+import { Members } from "./members/members.ts";
+import { Relay } from "./members/relay.ts";
+import { keepFocus } from "./shell/focus.ts";
+import { Gate } from "./shell/gate.tsx";
+import { TabLogin } from "./shell/tab-login.ts";
+import { applyTheme } from "./shell/theme.ts";
 
 applyTheme();
 keepFocus();

@@ -2,8 +2,8 @@
 /** A batch: seeds in order, their sum, and an end when it is told to stop. Short seeds of the real cluster. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { runSeeds } from "./batch.js";
-import { drain } from "./testing/drain.js";
+import { runSeeds } from "./batch.ts";
+import { drain } from "./testing/drain.ts";
 
 test("seeds are run in order and summed, and a batch ends when told to", async () => {
   const seen: number[] = [];

@@ -1,9 +1,9 @@
 /** Runs many seeds in turn and sums up what they covered. It must keep nothing else of a clean run, so that memory stays constant. */
-import { Tally } from "./engine/tally.js";
-import type { Observer } from "./observer.js";
-import { type RunResult, runScenario } from "./run.js";
-import { type DrawOptions, drawScenario } from "./scenario/draw.js";
-import type { Scenario } from "./scenario/scenario.js";
+import { Tally } from "./engine/tally.ts";
+import type { Observer } from "./observer.ts";
+import { type RunResult, runScenario } from "./run.ts";
+import { type DrawOptions, drawScenario } from "./scenario/draw.ts";
+import type { Scenario } from "./scenario/scenario.ts";
 
 /** The seeds to run, and the callbacks between them. */
 export type BatchOptions = {

@@ -3,13 +3,13 @@
  * stops the run by throwing a Violation.
  */
 
-import type { Operation as KvOperation, OperationResult } from "../src/core/kv/model.js";
-import type { Effect, Event } from "../src/paxos/terms/effect.js";
-import type { Address } from "../src/paxos/terms/ids.js";
-import type { Header, Message } from "../src/paxos/terms/message.js";
-import type { WalRecord } from "../src/paxos/terms/record.js";
-import type { Operation } from "../src/tools/common/linearizability/operation.js";
-import type { Fault } from "./scenario/faults.js";
+import type { Operation as KvOperation, OperationResult } from "../src/core/kv/model.ts";
+import type { Effect, Event } from "../src/paxos/terms/effect.ts";
+import type { Address } from "../src/paxos/terms/ids.ts";
+import type { Header, Message } from "../src/paxos/terms/message.ts";
+import type { WalRecord } from "../src/paxos/terms/record.ts";
+import type { Operation } from "../src/tools/common/linearizability/operation.ts";
+import type { Fault } from "./scenario/faults.ts";
 
 /** A broken invariant. A shrunk run must fail with the same `invariant`. */
 export class Violation extends Error {

@@ -1,8 +1,8 @@
-import type { Operation } from "../src/tools/common/linearizability/operation.js";
-import type { Failure } from "./cluster/monitor.js";
-import type { Tally } from "./engine/tally.js";
-import type { Observer } from "./observer.js";
-import type { Scenario } from "./scenario/scenario.js";
+import type { Operation } from "../src/tools/common/linearizability/operation.ts";
+import type { Failure } from "./cluster/monitor.ts";
+import type { Tally } from "./engine/tally.ts";
+import type { Observer } from "./observer.ts";
+import type { Scenario } from "./scenario/scenario.ts";
 
 /** The runtime's part in a run, and extra observers. */
 export type RunOptions = {

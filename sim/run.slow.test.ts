@@ -3,14 +3,14 @@ import { deepEqual, equal, notEqual, ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { IS_SHORT, ONLY_IN_FULL, sized } from "../src/base/testing/run-settings.js";
-import { runSeeds } from "./batch.js";
-import { type RunResult, runScenario } from "./run.js";
-import { drawScenario } from "./scenario/draw.js";
-import type { Fault } from "./scenario/faults.js";
-import { range } from "./scenario/random.js";
-import type { Scenario } from "./scenario/scenario.js";
-import { drain } from "./testing/drain.js";
+import { IS_SHORT, ONLY_IN_FULL, sized } from "../src/base/testing/run-settings.ts";
+import { runSeeds } from "./batch.ts";
+import { type RunResult, runScenario } from "./run.ts";
+import { drawScenario } from "./scenario/draw.ts";
+import type { Fault } from "./scenario/faults.ts";
+import { range } from "./scenario/random.ts";
+import type { Scenario } from "./scenario/scenario.ts";
+import { drain } from "./testing/drain.ts";
 
 const STORMS = sized({ short: 20, full: 100 });
 /** About four in five runs of `killedWhileCatchingUp` meet its case. */

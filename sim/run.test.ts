@@ -1,10 +1,10 @@
 /** A few whole runs: they are clean, and a seed gives the same trace twice in one process. run.slow.test.ts has more. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { SLOW, sized } from "../src/base/testing/run-settings.js";
-import { type RunResult, runScenario } from "./run.js";
-import { drawScenario } from "./scenario/draw.js";
-import { drain } from "./testing/drain.js";
+import { SLOW, sized } from "../src/base/testing/run-settings.ts";
+import { type RunResult, runScenario } from "./run.ts";
+import { drawScenario } from "./scenario/draw.ts";
+import { drain } from "./testing/drain.ts";
 
 const SEEDS = sized({ short: [1, 3], full: [1, 3, 5, 14] });
 

@@ -6,10 +6,10 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { canShrink } from "../src/base/shrinking.js";
-import { isMajority, isQuorum } from "../src/paxos/terms/configuration.js";
-import { replicaId } from "../src/paxos/terms/ids.js";
-import { REPOSITORY } from "./testing/planter.js";
+import { canShrink } from "../src/base/shrinking.ts";
+import { isMajority, isQuorum } from "../src/paxos/terms/configuration.ts";
+import { replicaId } from "../src/paxos/terms/ids.ts";
+import { REPOSITORY } from "./testing/planter.ts";
 
 const ROOT = fileURLToPath(REPOSITORY);
 const skip = ["spin", "gcc"].some((program) => spawnSync(program, ["-V"]).error) && "needs spin and gcc: apt install spin gcc";

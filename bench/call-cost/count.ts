@@ -3,15 +3,15 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
-import { splitAddress } from "../../src/base/address.js";
-import { connect } from "../../src/grpc/client.js";
-import { pemPath } from "../../test/support/measured.js";
-import { ending, ROOT, scriptOf, startProgram } from "../../test/support/processes.js";
-import { Servers } from "../../test/support/stores.js";
-import { until } from "../../test/support/wait.js";
-import { PRODUCTION_ACCESS } from "../common/systems.js";
-import { Lockstep, SteppedServer } from "./lockstep.js";
-import { type Row, rest } from "./rows.js";
+import { splitAddress } from "../../src/base/address.ts";
+import { connect } from "../../src/grpc/client.ts";
+import { pemPath } from "../../test/support/measured.ts";
+import { ending, ROOT, scriptOf, startProgram } from "../../test/support/processes.ts";
+import { Servers } from "../../test/support/stores.ts";
+import { until } from "../../test/support/wait.ts";
+import { PRODUCTION_ACCESS } from "../common/systems.ts";
+import { Lockstep, SteppedServer } from "./lockstep.ts";
+import { type Row, rest } from "./rows.ts";
 
 export type Counts = Partial<Record<"heap" | "malloc" | "copied" | "system calls" | "instructions", number>>;
 

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { closeSync, existsSync, openSync, readdirSync, readFileSync, readSync, writeSync } from "node:fs";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
-import { until } from "../../test/support/wait.js";
+import { until } from "../../test/support/wait.ts";
 
 const ORDERS = { step: 0n, start: 1n, stop: 2n } as const;
 const NANOS_A_MILLI = 1e6;

@@ -3,13 +3,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { fail, flagsOf, numberOf } from "../../test/support/flags.js";
-import { measuredSynod } from "../../test/support/measured.js";
-import { tableOf, writeFigures } from "../../test/support/page.js";
-import { ROOT } from "../../test/support/processes.js";
-import { spread } from "../common/statistics.js";
-import { type CountOptions, type Counts, count, LACKS_TOOLS } from "./count.js";
-import { ROWS, type Row } from "./rows.js";
+import { fail, flagsOf, numberOf } from "../../test/support/flags.ts";
+import { measuredSynod } from "../../test/support/measured.ts";
+import { tableOf, writeFigures } from "../../test/support/page.ts";
+import { ROOT } from "../../test/support/processes.ts";
+import { spread } from "../common/statistics.ts";
+import { type CountOptions, type Counts, count, LACKS_TOOLS } from "./count.ts";
+import { ROWS, type Row } from "./rows.ts";
 
 const USAGE = "npm run bench -- counts [--rows get,put] [--runs 5] [--instructions] [--profile] [--of CHECKOUT] [--write]";
 const options = {

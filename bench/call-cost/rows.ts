@@ -1,10 +1,10 @@
 /** The work whose cost is counted. Each call goes to the coordinator when all servers sleep, and its answer is checked. */
 import assert from "node:assert/strict";
 import { create, type DescMethod, fromBinary, type MessageInitShape, type MessageShape, toBinary } from "@bufbuild/protobuf";
-import { Compare_CompareTarget, KV, Lease, Watch } from "../../src/api/gen/etcd/rpc_pb.js";
-import type { Channel } from "../../src/grpc/channel.js";
-import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
-import type { Lockstep } from "./lockstep.js";
+import { Compare_CompareTarget, KV, Lease, Watch } from "../../src/api/gen/etcd/rpc_pb.ts";
+import type { Channel } from "../../src/grpc/channel.ts";
+import { GRPC_STATUS } from "../../src/grpc/terms/status.ts";
+import type { Lockstep } from "./lockstep.ts";
 
 /** `channels` lead to the servers of `lockstep`, of which the coordinator is the first. `dial` opens one more to that one. */
 export type Stage = { readonly lockstep: Lockstep; readonly channels: readonly [Channel, Channel, Channel]; readonly dial: () => Channel };

@@ -5,7 +5,7 @@
 import { mkdtemp, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { pause } from "../../test/support/wait.js";
+import { pause } from "../../test/support/wait.ts";
 
 /** Enough for the 10 GB that etcd's greedy readers leave. */
 export const CALM_WAIT_MS_MAX = 120_000;

@@ -2,7 +2,7 @@
  * Draws ratios as an SVG: one bar a row on a logarithmic scale, 1x in the middle, so that half as fast is as long as twice as fast. It brings
  * its own background, since a page may be light or dark. Pure.
  */
-import type { Spread } from "./statistics.js";
+import type { Spread } from "./statistics.ts";
 
 export type Bar = {
   readonly name: string;

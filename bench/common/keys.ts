@@ -1,9 +1,9 @@
 /** Writes and reads numbered keys at one server through etcd's API. It must never take a wrong answer for a success. */
 import { equal } from "node:assert/strict";
 import { create, toBinary } from "@bufbuild/protobuf";
-import * as wire from "../../src/api/gen/etcd/rpc_pb.js";
-import { connect } from "../../src/grpc/client.js";
-import { ApiClient } from "../../test/support/api-client.js";
+import * as wire from "../../src/api/gen/etcd/rpc_pb.ts";
+import { connect } from "../../src/grpc/client.ts";
+import { ApiClient } from "../../test/support/api-client.ts";
 
 /** Keys are written in transactions of this many puts. */
 const PUTS_PER_CALL = 100;

@@ -1,12 +1,12 @@
 /** The systems that are measured: Synod from any checkout, and etcd. Both are started as a user would, and speak TLS between servers. */
 import { readFileSync } from "node:fs";
-import { splitAddress } from "../../src/base/address.js";
-import { etcdToCompare } from "../../test/support/etcd.js";
-import { measuredSynod, pemPath } from "../../test/support/measured.js";
-import type { Settings } from "../../test/support/server-process.js";
-import { type Kind, Servers, type Status, type StoreOptions } from "../../test/support/stores.js";
-import type { Job } from "./load/job.js";
-import { CLIENT_PAIR } from "./load/socket.js";
+import { splitAddress } from "../../src/base/address.ts";
+import { etcdToCompare } from "../../test/support/etcd.ts";
+import { measuredSynod, pemPath } from "../../test/support/measured.ts";
+import type { Settings } from "../../test/support/server-process.ts";
+import { type Kind, Servers, type Status, type StoreOptions } from "../../test/support/stores.ts";
+import type { Job } from "./load/job.ts";
+import { CLIENT_PAIR } from "./load/socket.ts";
 
 /** etcd stops taking writes at 2 GiB of history; Synod compacts its own in time. */
 const QUOTA_FLAG = `--quota-backend-bytes=${8 * 2 ** 30}`;

@@ -1,18 +1,18 @@
 /** `npm run bench -- console`: how soon the web console shows a large, busy store, and what an open page costs its server. It prints a table. */
 import { parseArgs } from "node:util";
 import type { Page } from "playwright-core";
-import { fail, flagsOf, numberOf } from "../../test/support/flags.js";
-import { MACHINE_TEXT, tableOf, writeFigures } from "../../test/support/page.js";
-import { ROOT } from "../../test/support/processes.js";
-import type { Servers } from "../../test/support/stores.js";
-import { cpuMeter } from "../../test/support/usage.js";
-import { pause, pauseUntil, until } from "../../test/support/wait.js";
-import { LACKS_BROWSER, tokenOf, withPages } from "../../test/tools/console/browser.js";
-import { clientOf } from "../../test/tools/console/keys-page.js";
-import { awaitCalm, CALM_WAIT_MS_MAX } from "../common/calm.js";
-import { spread } from "../common/statistics.js";
-import { start, synodAt } from "../common/systems.js";
-import { fullName } from "../common/text.js";
+import { fail, flagsOf, numberOf } from "../../test/support/flags.ts";
+import { MACHINE_TEXT, tableOf, writeFigures } from "../../test/support/page.ts";
+import { ROOT } from "../../test/support/processes.ts";
+import type { Servers } from "../../test/support/stores.ts";
+import { cpuMeter } from "../../test/support/usage.ts";
+import { pause, pauseUntil, until } from "../../test/support/wait.ts";
+import { LACKS_BROWSER, tokenOf, withPages } from "../../test/tools/console/browser.ts";
+import { clientOf } from "../../test/tools/console/keys-page.ts";
+import { awaitCalm, CALM_WAIT_MS_MAX } from "../common/calm.ts";
+import { spread } from "../common/statistics.ts";
+import { start, synodAt } from "../common/systems.ts";
+import { fullName } from "../common/text.ts";
 
 const KEYS = 100_000;
 const WRITES_A_SECOND = 500;

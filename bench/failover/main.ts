@@ -5,9 +5,9 @@
 import { writeFileSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { draw } from "./picture.js";
-import { runExperiment } from "./run.js";
-import { headline, sparkline, summarize } from "./summary.js";
+import { draw } from "./picture.ts";
+import { runExperiment } from "./run.ts";
+import { headline, sparkline, summarize } from "./summary.ts";
 
 const README_PICTURE = fileURLToPath(new URL("../../../docs/images/coordinator-killed.svg", import.meta.url));
 const PICTURE = process.argv.includes("--write") ? README_PICTURE : resolve("synod-demo.svg");

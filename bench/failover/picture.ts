@@ -2,7 +2,7 @@
  * Draws a run as an SVG: a lane for each server, a bar for each write, time from left to right. It brings its own background, so that it
  * reads on light and dark pages, and must never need a script or a font of its own.
  */
-import { headline, type Run, summarize, type Write } from "./summary.js";
+import { headline, type Run, summarize, type Write } from "./summary.ts";
 
 const WIDTH = 960;
 const LEFT = 104;

@@ -7,14 +7,14 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { Caller } from "../../src/client/calls/caller.js";
-import { StoreClient } from "../../src/client/client.js";
-import { AdminClient } from "../../src/tools/common/admin-client.js";
-import { waitForAgreement } from "../../src/tools/up/agreement.js";
-import { Cluster } from "../../src/tools/up/cluster.js";
-import { planUp, type UpPlan } from "../../src/tools/up/plan.js";
-import { checkPortsFree } from "../../src/tools/up/ports.js";
-import type { Run, Write } from "./summary.js";
+import { Caller } from "../../src/client/calls/caller.ts";
+import { StoreClient } from "../../src/client/client.ts";
+import { AdminClient } from "../../src/tools/common/admin-client.ts";
+import { waitForAgreement } from "../../src/tools/up/agreement.ts";
+import { Cluster } from "../../src/tools/up/cluster.ts";
+import { planUp, type UpPlan } from "../../src/tools/up/plan.ts";
+import { checkPortsFree } from "../../src/tools/up/ports.ts";
+import type { Run, Write } from "./summary.ts";
 
 /** The course of the experiment. Milliseconds from the first recorded write. */
 const WRITE_EVERY_MS = 10;

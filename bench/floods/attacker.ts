@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { APIS, type ApiName } from "../common/load/messages.js";
-import { ATTACKS, type Attack, LARGE_VALUE, Talker } from "./attacks.js";
+import { APIS, type ApiName } from "../common/load/messages.ts";
+import { ATTACKS, type Attack, LARGE_VALUE, Talker } from "./attacks.ts";
 
 /** Between two tries of a connection. */
 const REDIAL_MS = 100;

@@ -3,11 +3,11 @@
  * and time.
  */
 
-import { encodeFrame, encodeSettings, FLAG, FRAME, PREFACE, SETTING } from "../../src/grpc/http2/frames.js";
-import { HpackEncoder } from "../../src/grpc/http2/hpack-encoder.js";
-import { compressedMessage, gzipOfZeros } from "../../src/grpc/testing/wire.js";
-import type { Api } from "../common/load/messages.js";
-import { bytesField, grpcMessage } from "../common/load/protobuf.js";
+import { encodeFrame, encodeSettings, FLAG, FRAME, PREFACE, SETTING } from "../../src/grpc/http2/frames.ts";
+import { HpackEncoder } from "../../src/grpc/http2/hpack-encoder.ts";
+import { compressedMessage, gzipOfZeros } from "../../src/grpc/testing/wire.ts";
+import type { Api } from "../common/load/messages.ts";
+import { bytesField, grpcMessage } from "../common/load/protobuf.ts";
 
 const LARGE_BYTES = 1_000_000;
 const KEY = Buffer.from("flood");

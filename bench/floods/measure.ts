@@ -5,11 +5,11 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
-import { ending } from "../../test/support/processes.js";
-import { residentBytes } from "../../test/support/usage.js";
-import type { Job, Order, Reply } from "../common/load/job.js";
-import { type System, start, viewOf } from "../common/systems.js";
-import { ATTACKS, type Attack } from "./attacks.js";
+import { ending } from "../../test/support/processes.ts";
+import { residentBytes } from "../../test/support/usage.ts";
+import type { Job, Order, Reply } from "../common/load/job.ts";
+import { type System, start, viewOf } from "../common/systems.ts";
+import { ATTACKS, type Attack } from "./attacks.ts";
 
 const SERVERS = 3;
 /** The flood runs for this share of its time before the puts count. */

@@ -4,15 +4,15 @@
  */
 import { totalmem } from "node:os";
 import { parseArgs } from "node:util";
-import { fail, flagsOf, numberOf } from "../../test/support/flags.js";
-import { MACHINE_TEXT } from "../../test/support/page.js";
-import { ROOT } from "../../test/support/processes.js";
-import { awaitCalm, CALM_WAIT_MS_MAX } from "../common/calm.js";
-import { etcdIfAny, type System, synodAt } from "../common/systems.js";
-import { numberText } from "../common/text.js";
-import { type Figure, ROWS, type Row } from "./rows.js";
-import { Store } from "./store.js";
-import { type Run, type Side, textOf } from "./table.js";
+import { fail, flagsOf, numberOf } from "../../test/support/flags.ts";
+import { MACHINE_TEXT } from "../../test/support/page.ts";
+import { ROOT } from "../../test/support/processes.ts";
+import { awaitCalm, CALM_WAIT_MS_MAX } from "../common/calm.ts";
+import { etcdIfAny, type System, synodAt } from "../common/systems.ts";
+import { numberText } from "../common/text.ts";
+import { type Figure, ROWS, type Row } from "./rows.ts";
+import { Store } from "./store.ts";
+import { type Run, type Side, textOf } from "./table.ts";
 
 const NAMES = ROWS.map(({ name }) => name);
 const HELP = `Usage: npm run bench -- large [options]

@@ -1,6 +1,6 @@
 /** A client that asks for little: it holds a lease and a watch, and puts and gets one small key. It must never repeat a call. */
-import { KV, Lease } from "../../src/api/gen/etcd/rpc_pb.js";
-import { ApiClient } from "../../test/support/api-client.js";
+import { KV, Lease } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { ApiClient } from "../../test/support/api-client.ts";
 
 const KEY = Buffer.from("polite");
 const VALUE = Buffer.alloc(256, "v");

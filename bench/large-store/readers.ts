@@ -3,7 +3,7 @@
  * `Reading`, and reports. It must never count an answer that failed or is too short.
  */
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from "node:http2";
-import { grpcMessage } from "../common/load/protobuf.js";
+import { grpcMessage } from "../common/load/protobuf.ts";
 
 export type Reading = {
   readonly address: string;

@@ -4,12 +4,12 @@ import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { create, toBinary } from "@bufbuild/protobuf";
-import { RangeRequestSchema } from "../../src/api/gen/etcd/rpc_pb.js";
-import { Keys, keyOf } from "../common/keys.js";
-import type { Job, Order, Reply } from "../common/load/job.js";
-import { type Noticed, politelyBeside } from "./polite.js";
-import type { Read, Reading } from "./readers.js";
-import type { Store } from "./store.js";
+import { RangeRequestSchema } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { Keys, keyOf } from "../common/keys.ts";
+import type { Job, Order, Reply } from "../common/load/job.ts";
+import { type Noticed, politelyBeside } from "./polite.ts";
+import type { Read, Reading } from "./readers.ts";
+import type { Store } from "./store.ts";
 
 /** The most that Synod may take: a number, or a multiple of etcd's figure. */
 export type Target = { readonly atMost: number } | { readonly timesEtcd: number };

@@ -1,9 +1,9 @@
 /** One server under a row of the benchmark, and what it uses. It must never let the server exhaust the machine's memory. */
 import { readFileSync } from "node:fs";
-import type { Servers } from "../../test/support/stores.js";
-import { residentBytes } from "../../test/support/usage.js";
-import { pause } from "../../test/support/wait.js";
-import { type System, start } from "../common/systems.js";
+import type { Servers } from "../../test/support/stores.ts";
+import { residentBytes } from "../../test/support/usage.ts";
+import { pause } from "../../test/support/wait.ts";
+import { type System, start } from "../common/systems.ts";
 
 /** For both stores. etcd counts its history and its free pages too. */
 const QUOTA_BYTES = 16 * 2 ** 30;

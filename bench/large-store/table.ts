@@ -1,7 +1,7 @@
 /** The table of `npm run bench -- large`, with a column for each size. Pure. It must never hide a missed target or a failed run. */
-import { tableOf } from "../../test/support/page.js";
-import { numberText } from "../common/text.js";
-import { type Figure, ROWS, type Target } from "./rows.js";
+import { tableOf } from "../../test/support/page.ts";
+import { numberText } from "../common/text.ts";
+import { type Figure, ROWS, type Target } from "./rows.ts";
 
 /** One store in one row. After a failure it has the figures that were taken until then. */
 export type Side = { readonly system: string; readonly figures: readonly Figure[]; readonly failure?: string };

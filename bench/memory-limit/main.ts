@@ -6,14 +6,14 @@
 
 import { rmSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { messageOf } from "../../src/base/errors.js";
-import type { Cluster } from "../../test/support/cluster.js";
-import { LARGE, type Shape, TINY } from "../../test/support/fill.js";
-import { fail, flagsOf, numberOf } from "../../test/support/flags.js";
-import { playRows } from "../../test/support/memory/play.js";
-import { COMPANIONS, MEMORY_ROWS, type MemoryRow, STORES, titleOf } from "../../test/support/memory/rows.js";
-import { DELETES, type DeleteKind, LEASE, type Stage, type StageOptions, withStage } from "../../test/support/memory/stage.js";
-import { LACKS_MEMORY_LIMITS } from "../../test/support/memory-limit.js";
+import { messageOf } from "../../src/base/errors.ts";
+import type { Cluster } from "../../test/support/cluster.ts";
+import { LARGE, type Shape, TINY } from "../../test/support/fill.ts";
+import { fail, flagsOf, numberOf } from "../../test/support/flags.ts";
+import { playRows } from "../../test/support/memory/play.ts";
+import { COMPANIONS, MEMORY_ROWS, type MemoryRow, STORES, titleOf } from "../../test/support/memory/rows.ts";
+import { DELETES, type DeleteKind, LEASE, type Stage, type StageOptions, withStage } from "../../test/support/memory/stage.ts";
+import { LACKS_MEMORY_LIMITS } from "../../test/support/memory-limit.ts";
 
 const SERVERS = [0, 1, 2];
 const MIB_BOUNDS = { min: 64, max: 1024 * 1024, isWhole: true };

@@ -1,12 +1,12 @@
 /** Workers on a queue whose backlog stays the same, because each adds a job for every one that it takes. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { type Client, connect } from "../../src/client/index.js";
-import { GO } from "../../test/client/languages/toolchains.js";
-import { runProgram } from "../../test/support/processes.js";
-import type { Servers } from "../../test/support/stores.js";
-import { cpuSince } from "../../test/support/usage.js";
-import { eachOf, PATIENCE_MS, pause } from "../../test/support/wait.js";
+import { type Client, connect } from "../../src/client/index.ts";
+import { GO } from "../../test/client/languages/toolchains.ts";
+import { runProgram } from "../../test/support/processes.ts";
+import type { Servers } from "../../test/support/stores.ts";
+import { cpuSince } from "../../test/support/usage.ts";
+import { eachOf, PATIENCE_MS, pause } from "../../test/support/wait.ts";
 
 export type Load = { readonly backlog: number; readonly workers: number; readonly warmUpMs: number; readonly measureMs: number };
 /** `cpuMicros` is that of the servers and the workers together. Both it and `calls` are for one job. */

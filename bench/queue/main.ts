@@ -1,13 +1,13 @@
 /** `npm run bench -- queue`: the client's work queue on Synod and on etcd, beside the queue of etcd's Go recipes. It prints a table. */
 import { parseArgs } from "node:util";
-import { fail, flagsOf, numberOf } from "../../test/support/flags.js";
-import { HARDWARE_TEXT, tableOf, writeFigures } from "../../test/support/page.js";
-import { ROOT } from "../../test/support/processes.js";
-import { awaitCalm, CALM_WAIT_MS_MAX } from "../common/calm.js";
-import { spread } from "../common/statistics.js";
-import { etcdIfAny, start, synodAt } from "../common/systems.js";
-import { fullName, numberText } from "../common/text.js";
-import { buildRecipe, type Cost, fill, type Load, runQueue, runRecipe } from "./load.js";
+import { fail, flagsOf, numberOf } from "../../test/support/flags.ts";
+import { HARDWARE_TEXT, tableOf, writeFigures } from "../../test/support/page.ts";
+import { ROOT } from "../../test/support/processes.ts";
+import { awaitCalm, CALM_WAIT_MS_MAX } from "../common/calm.ts";
+import { spread } from "../common/statistics.ts";
+import { etcdIfAny, start, synodAt } from "../common/systems.ts";
+import { fullName, numberText } from "../common/text.ts";
+import { buildRecipe, type Cost, fill, type Load, runQueue, runRecipe } from "./load.ts";
 
 const BACKLOGS = [1000, 100_000];
 const WORKERS = [1, 10, 100];

@@ -1,9 +1,9 @@
 /** The soak's light load on one cluster. It must never repeat a call, or take a wrong answer for a success. */
 import assert from "node:assert/strict";
-import { Compare_CompareTarget, KV, Lease } from "../../src/api/gen/etcd/rpc_pb.js";
-import { ApiClient, type WatchStream } from "../../test/support/api-client.js";
-import { eachOf, pauseUntil } from "../../test/support/wait.js";
-import { PRODUCTION_ACCESS } from "../common/systems.js";
+import { Compare_CompareTarget, KV, Lease } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { ApiClient, type WatchStream } from "../../test/support/api-client.ts";
+import { eachOf, pauseUntil } from "../../test/support/wait.ts";
+import { PRODUCTION_ACCESS } from "../common/systems.ts";
 
 const GROUPS = 10;
 const OBJECTS = 64 * GROUPS;

@@ -1,17 +1,17 @@
 /** `npm run bench -- soak`: memory and disk of a small store under hours of light load, on Synod and etcd at the same time. */
 import { parseArgs } from "node:util";
-import { MICROS_A_SECOND } from "../../src/base/time.js";
-import { isRecent } from "../../test/support/etcd.js";
-import { fail, flagsOf, numberOf } from "../../test/support/flags.js";
-import { HARDWARE_TEXT, writeFigures, writeResult } from "../../test/support/page.js";
-import { ROOT } from "../../test/support/processes.js";
-import type { Servers } from "../../test/support/stores.js";
-import { cpuSince, diskBytes, residentBytes } from "../../test/support/usage.js";
-import { pauseUntil } from "../../test/support/wait.js";
-import { etcdIfAny, inProduction, type System, start, synodAt } from "../common/systems.js";
-import { fullName } from "../common/text.js";
-import { SoakLoad } from "./load.js";
-import { type Sample, type Series, soakChart, soakTable } from "./report.js";
+import { MICROS_A_SECOND } from "../../src/base/time.ts";
+import { isRecent } from "../../test/support/etcd.ts";
+import { fail, flagsOf, numberOf } from "../../test/support/flags.ts";
+import { HARDWARE_TEXT, writeFigures, writeResult } from "../../test/support/page.ts";
+import { ROOT } from "../../test/support/processes.ts";
+import type { Servers } from "../../test/support/stores.ts";
+import { cpuSince, diskBytes, residentBytes } from "../../test/support/usage.ts";
+import { pauseUntil } from "../../test/support/wait.ts";
+import { etcdIfAny, inProduction, type System, start, synodAt } from "../common/systems.ts";
+import { fullName } from "../common/text.ts";
+import { SoakLoad } from "./load.ts";
+import { type Sample, type Series, soakChart, soakTable } from "./report.ts";
 
 const SAMPLES = 240;
 const MS_A_MINUTE = 60_000;

@@ -1,8 +1,8 @@
 /** The soak's samples as a table and as a chart. Pure. */
-import { tableOf } from "../../test/support/page.js";
-import { escaped, ratioText, STYLE } from "../common/chart.js";
-import { spread } from "../common/statistics.js";
-import { numberText } from "../common/text.js";
+import { tableOf } from "../../test/support/page.ts";
+import { escaped, ratioText, STYLE } from "../common/chart.ts";
+import { spread } from "../common/statistics.ts";
+import { numberText } from "../common/text.ts";
 
 /** Memory and disk are those of the largest server. CPU time is that of all servers since the load began. */
 export type Sample = { readonly minute: number; readonly residentMiB: number; readonly diskMiB: number; readonly cpuSeconds: number };

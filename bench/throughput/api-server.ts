@@ -1,14 +1,14 @@
 /** What a real kube-apiserver costs its store: while it starts, at rest, and while it creates objects; then again, once the store is warm. */
 import assert from "node:assert/strict";
-import { MICROS_A_MILLI } from "../../src/base/time.js";
-import { ApiServer } from "../../test/support/api-server.js";
-import { pemPath } from "../../test/support/measured.js";
-import { freePorts } from "../../test/support/processes.js";
-import type { Servers } from "../../test/support/stores.js";
-import { cpuMeter, cpuSince, residentBytes } from "../../test/support/usage.js";
-import { eachOf, pause } from "../../test/support/wait.js";
-import type { Figures } from "./figures.js";
-import type { Row } from "./rows.js";
+import { MICROS_A_MILLI } from "../../src/base/time.ts";
+import { ApiServer } from "../../test/support/api-server.ts";
+import { pemPath } from "../../test/support/measured.ts";
+import { freePorts } from "../../test/support/processes.ts";
+import type { Servers } from "../../test/support/stores.ts";
+import { cpuMeter, cpuSince, residentBytes } from "../../test/support/usage.ts";
+import { eachOf, pause } from "../../test/support/wait.ts";
+import type { Figures } from "./figures.ts";
+import type { Row } from "./rows.ts";
 
 const TLS_FLAGS = [`--etcd-cafile=${pemPath("ca")}`, `--etcd-certfile=${pemPath("client")}`, `--etcd-keyfile=${pemPath("client-key")}`];
 

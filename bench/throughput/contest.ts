@@ -6,15 +6,15 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import type { Servers } from "../../test/support/stores.js";
-import { cpuMeter, cpuMicros, privateBytes, residentBytes, threadMicros } from "../../test/support/usage.js";
-import type { Job, Order, Outcome, Reply } from "../common/load/job.js";
-import { turns } from "../common/statistics.js";
-import { empty, inProduction, type Protocol, type System, start, type View, viewOf } from "../common/systems.js";
-import { underApiServers } from "./api-server.js";
-import type { Figures } from "./figures.js";
-import { fill, restart } from "./restart.js";
-import type { Row } from "./rows.js";
+import type { Servers } from "../../test/support/stores.ts";
+import { cpuMeter, cpuMicros, privateBytes, residentBytes, threadMicros } from "../../test/support/usage.ts";
+import type { Job, Order, Outcome, Reply } from "../common/load/job.ts";
+import { turns } from "../common/statistics.ts";
+import { empty, inProduction, type Protocol, type System, start, type View, viewOf } from "../common/systems.ts";
+import { underApiServers } from "./api-server.ts";
+import type { Figures } from "./figures.ts";
+import { fill, restart } from "./restart.ts";
+import type { Row } from "./rows.ts";
 
 /** The number of rounds, and their durations in milliseconds. */
 export type Pace = {

@@ -1,9 +1,9 @@
 /** Measures rows one after another. A row that fails is noted, and the others go on. */
 
-import type { System } from "../common/systems.js";
-import { Contest, type Pace } from "./contest.js";
-import { type RowResult, type Run, summary } from "./report.js";
-import type { Row } from "./rows.js";
+import type { System } from "../common/systems.ts";
+import { Contest, type Pace } from "./contest.ts";
+import { type RowResult, type Run, summary } from "./report.ts";
+import type { Row } from "./rows.ts";
 
 export const FULL: Pace = {
   rounds: 5,

@@ -2,12 +2,12 @@
  * A run of Synod, under one or two versions of Node.js, and of etcd, as docs/internals/performance.md and the README show it. Pure. The
  * manual must never leave out a row that etcd wins.
  */
-import { tableOf } from "../../test/support/page.js";
-import { ratioText } from "../common/chart.js";
-import { type Spread, spread } from "../common/statistics.js";
-import { fullName } from "../common/text.js";
-import { cell, pairsOf, type RowResult, type Run, rangeText, ratioOf, ratiosOf } from "./report.js";
-import type { Row } from "./rows.js";
+import { tableOf } from "../../test/support/page.ts";
+import { ratioText } from "../common/chart.ts";
+import { type Spread, spread } from "../common/statistics.ts";
+import { fullName } from "../common/text.ts";
+import { cell, pairsOf, type RowResult, type Run, rangeText, ratioOf, ratiosOf } from "./report.ts";
+import type { Row } from "./rows.ts";
 
 /** The rows that the README shows, whoever wins them, with titles that need no other page. The last two are etcd's strengths. */
 const HEADLINE_ROWS: ReadonlyMap<string, string> = new Map([

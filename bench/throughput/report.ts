@@ -1,13 +1,13 @@
 /** The results of a run, as a table for people and as files in bench/results/. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { MACHINE, MACHINE_TEXT, tableOf } from "../../test/support/page.js";
-import { type Bar, drawChart, ratioText } from "../common/chart.js";
-import { pairRatios, type Spread, spread } from "../common/statistics.js";
-import { fullName, type Named, numberText } from "../common/text.js";
-import type { Pace } from "./contest.js";
-import type { Figures } from "./figures.js";
-import type { Row } from "./rows.js";
+import { MACHINE, MACHINE_TEXT, tableOf } from "../../test/support/page.ts";
+import { type Bar, drawChart, ratioText } from "../common/chart.ts";
+import { pairRatios, type Spread, spread } from "../common/statistics.ts";
+import { fullName, type Named, numberText } from "../common/text.ts";
+import type { Pace } from "./contest.ts";
+import type { Figures } from "./figures.ts";
+import type { Row } from "./rows.ts";
 
 /** One row: the figures of each system, round by round. */
 export type RowResult = {

@@ -1,11 +1,11 @@
 /** The cost of starting a lone server with its data, beside that of starting Node.js alone. */
 import { execFileSync } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Servers } from "../../test/support/stores.js";
-import { cpuMicros } from "../../test/support/usage.js";
-import { until } from "../../test/support/wait.js";
-import { Keys } from "../common/keys.js";
-import { type Server, type System, viewOf } from "../common/systems.js";
+import type { Servers } from "../../test/support/stores.ts";
+import { cpuMicros } from "../../test/support/usage.ts";
+import { until } from "../../test/support/wait.ts";
+import { Keys } from "../common/keys.ts";
+import { type Server, type System, viewOf } from "../common/systems.ts";
 
 const PATIENCE_MS = 120_000;
 /** CPU time counts for this long after the first read, so that work which was only put off counts too. */

@@ -1,6 +1,6 @@
 /** The rows of the benchmark: what each measures, and by which figure it is judged. Data only. */
-import type { Job } from "../common/load/job.js";
-import type { Figures } from "./figures.js";
+import type { Job } from "../common/load/job.ts";
+import type { Figures } from "./figures.ts";
 
 /** The figure that a row compares. */
 export type Judged = {

@@ -1,6 +1,6 @@
 /** The results of the scenarios of test/tools/real/, from their printed outputs. Pure. */
-import { tableOf } from "../../test/support/page.js";
-import { ratioText } from "../common/chart.js";
+import { tableOf } from "../../test/support/page.ts";
+import { ratioText } from "../common/chart.ts";
 
 /** The outputs of one scenario on both stores. */
 export type Played = {

@@ -12,12 +12,12 @@ import {
   toBinary,
   toJsonString,
 } from "@bufbuild/protobuf";
-import { splitAddress } from "../../src/base/address.js";
-import type { CallOptions, CallStatus, Channel } from "../../src/grpc/channel.js";
-import { connect } from "../../src/grpc/client.js";
-import type { Security } from "../../src/grpc/tls/client.js";
-import { openHttp } from "../../test/support/http-ask.js";
-import { HttpConnection } from "./http-connection.js";
+import { splitAddress } from "../../src/base/address.ts";
+import type { CallOptions, CallStatus, Channel } from "../../src/grpc/channel.ts";
+import { connect } from "../../src/grpc/client.ts";
+import type { Security } from "../../src/grpc/tls/client.ts";
+import { openHttp } from "../../test/support/http-ask.ts";
+import { HttpConnection } from "./http-connection.ts";
 
 export type Method<I extends DescMessage, O extends DescMessage> = DescMethod & { readonly input: I; readonly output: O };
 

@@ -1,10 +1,10 @@
 /** Runs the commands of a store as whole processes, and charges their CPU time to the row. */
 import assert from "node:assert/strict";
 import { buffer } from "node:stream/consumers";
-import { ending, spawnProgram } from "../../test/support/processes.js";
-import { toolOf } from "../../test/support/snapshots.js";
-import { cpuMicros } from "../../test/support/usage.js";
-import type { Place } from "./row.js";
+import { ending, spawnProgram } from "../../test/support/processes.ts";
+import { toolOf } from "../../test/support/snapshots.ts";
+import { cpuMicros } from "../../test/support/usage.ts";
+import type { Place } from "./row.ts";
 
 /** Node cannot tell what a child has used, and /proc counts that in ticks of 10 ms. Bash counts in milliseconds. */
 const TIMED = ["-c", 'TIMEFORMAT="%3U %3S"; time "$@"', "bash"];

@@ -1,6 +1,6 @@
 /** One connection of HTTP/1.1, with one request at a time. Node's own client takes longer for a request than either server does. */
 import { connect, type Socket } from "node:net";
-import { splitAddress } from "../../src/base/address.js";
+import { splitAddress } from "../../src/base/address.ts";
 
 export type HttpAnswer = { readonly status: number; readonly body: Buffer };
 

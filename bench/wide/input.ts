@@ -1,5 +1,5 @@
 /** The sizes, keys and values that a seed gives. */
-import { nextInt, type Prng, seedPrng } from "../../src/base/prng.js";
+import { nextInt, type Prng, seedPrng } from "../../src/base/prng.ts";
 
 export const SIZES = { usual: 1, large: 10 } as const;
 export type Size = keyof typeof SIZES;

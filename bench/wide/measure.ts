@@ -1,8 +1,8 @@
 /** Measures one row on the stores in turns: the CPU time for an operation. */
-import { cpuSince } from "../../test/support/usage.js";
-import { pause, within } from "../../test/support/wait.js";
-import { type Case, type Operation, times, type Work } from "./row.js";
-import type { Stage, Visit } from "./stage.js";
+import { cpuSince } from "../../test/support/usage.ts";
+import { pause, within } from "../../test/support/wait.ts";
+import { type Case, type Operation, times, type Work } from "./row.ts";
+import type { Stage, Visit } from "./stage.ts";
 
 export type Pace = {
   readonly rounds: number;

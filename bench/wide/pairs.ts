@@ -1,10 +1,10 @@
 /** Writes keys in bulk, remembers what the store must hold, and checks answers against that. */
 import assert from "node:assert/strict";
-import type { KeyValue } from "../../src/api/gen/etcd/data_pb.js";
-import { KV, type ResponseHeader } from "../../src/api/gen/etcd/rpc_pb.js";
-import { eachOf } from "../../test/support/wait.js";
-import { bytesField, numberField } from "../common/load/protobuf.js";
-import { type Place, times } from "./row.js";
+import type { KeyValue } from "../../src/api/gen/etcd/data_pb.ts";
+import { KV, type ResponseHeader } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { eachOf } from "../../test/support/wait.ts";
+import { bytesField, numberField } from "../common/load/protobuf.ts";
+import { type Place, times } from "./row.ts";
 
 const PUTS_PER_CALL = 100;
 const CALLS_IN_FLIGHT = 8;

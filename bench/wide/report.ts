@@ -1,9 +1,9 @@
 /** Turns the measurements into ratios, rankings and tables. Pure. */
-import { tableOf } from "../../test/support/page.js";
-import { spread } from "../common/statistics.js";
-import { numberText } from "../common/text.js";
-import type { Size } from "./input.js";
-import type { Turn } from "./measure.js";
+import { tableOf } from "../../test/support/page.ts";
+import { spread } from "../common/statistics.ts";
+import { numberText } from "../common/text.ts";
+import type { Size } from "./input.ts";
+import type { Turn } from "./measure.ts";
 
 /** The turns of Synod, and those of the other store if there is one. */
 export type Sides = readonly (readonly Turn[])[];

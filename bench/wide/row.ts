@@ -1,8 +1,8 @@
 /** What a row of the wide benchmark is, and what it may use. */
-import type { Servers } from "../../test/support/stores.js";
-import type { System } from "../common/systems.js";
-import type { Api } from "./api.js";
-import type { Input } from "./input.js";
+import type { Servers } from "../../test/support/stores.ts";
+import type { System } from "../common/systems.ts";
+import type { Api } from "./api.ts";
+import type { Input } from "./input.ts";
 
 /** The interface that a row calls. It begins the row's name. */
 export type Via = "grpc" | "json" | "library" | "command";

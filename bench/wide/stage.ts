@@ -1,13 +1,13 @@
 /** The servers of one store in one scene, and the places of the rows that run on them. */
 import { existsSync, renameSync } from "node:fs";
 import { join } from "node:path";
-import type { Security } from "../../src/grpc/tls/client.js";
-import type { Servers } from "../../test/support/stores.js";
-import { until } from "../../test/support/wait.js";
-import { type System, start } from "../common/systems.js";
-import { type Api, GrpcApi, JsonApi } from "./api.js";
-import type { Input } from "./input.js";
-import type { Case, Place, Scene } from "./row.js";
+import type { Security } from "../../src/grpc/tls/client.ts";
+import type { Servers } from "../../test/support/stores.ts";
+import { until } from "../../test/support/wait.ts";
+import { type System, start } from "../common/systems.ts";
+import { type Api, GrpcApi, JsonApi } from "./api.ts";
+import type { Input } from "./input.ts";
+import type { Case, Place, Scene } from "./row.ts";
 
 /** A place, with what only the measurement may use. */
 export type Visit = Place & { readonly chargedMicros: () => number; readonly leave: () => Promise<void> };

@@ -1,6 +1,6 @@
 /** The error of a failed call. It must never claim that nothing happened if that is not known. */
 
-import type { Refusal } from "../../src/api/operator/gather.js";
+import type { Refusal } from "../../src/api/operator/gather.ts";
 
 /** Status codes of gRPC that the page tells apart. */
 export const CODE = { deadlineExceeded: 4, permissionDenied: 7, unavailable: 14, unauthenticated: 16 } as const;

@@ -1,6 +1,6 @@
 /** Which server the page talks to. It must never leave one that works: people would see the name jump. */
-import { obstacleAt } from "../../src/api/operator/diagnosis.js";
-import type { ServerRow } from "../../src/api/operator/gather.js";
+import { obstacleAt } from "../../src/api/operator/diagnosis.ts";
+import type { ServerRow } from "../../src/api/operator/gather.ts";
 
 /** 0: on the side that can write; 1: answers; 2: does not. */
 function rankOf({ status }: ServerRow): number {

@@ -1,8 +1,8 @@
 /** The members of the cluster, for every component. It must never ask them: the shell does, once for all. */
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
-import { present } from "../../src/base/assert.js";
-import type { Cluster, Members } from "./members.js";
+import { present } from "../../src/base/assert.ts";
+import type { Cluster, Members } from "./members.ts";
 
 export const MembersContext = createContext<Members | undefined>(undefined);
 export const ClusterContext = createContext<Cluster | undefined>(undefined);

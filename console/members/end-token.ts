@@ -1,7 +1,7 @@
 /** Asks the servers to end a token, and says what came of it. It must never claim more than they have confirmed. */
-import { Admin } from "../../src/api/gen/admin_pb.js";
-import type { Cluster, Members } from "./members.js";
-import type { Login } from "./token.js";
+import { Admin } from "../../src/api/gen/admin_pb.ts";
+import type { Cluster, Members } from "./members.ts";
+import type { Login } from "./token.ts";
 
 /** `isHot`: something went wrong. */
 export type Notice = { readonly text: string; readonly isHot: boolean };

@@ -8,10 +8,10 @@ import {
   type MessageShape,
   toJson,
 } from "@bufbuild/protobuf";
-import { CallError, CODE } from "./call-error.js";
-import { pathOf } from "./paths.js";
-import { afterRunning } from "./patience.js";
-import type { Send } from "./relay.js";
+import { CallError, CODE } from "./call-error.ts";
+import { pathOf } from "./paths.ts";
+import { afterRunning } from "./patience.ts";
+import type { Send } from "./relay.ts";
 
 /** Where a call goes (`http://127.0.0.1:8000`), as whom, and by which way. */
 export type Destination = { readonly origin: string; readonly token: string; readonly send: Send };

@@ -3,9 +3,9 @@
  * It must never fail over by itself: only its caller knows where to resume.
  */
 import { type DescMessage, type DescMethod, fromJson, type MessageInitShape, type MessageShape } from "@bufbuild/protobuf";
-import { CallError, CODE } from "./call-error.js";
-import { contentOf, type Destination } from "./http-call.js";
-import { pathOf } from "./paths.js";
+import { CallError, CODE } from "./call-error.ts";
+import { contentOf, type Destination } from "./http-call.ts";
+import { pathOf } from "./paths.ts";
 
 /** A method with a stream of answers. */
 export type StreamMethod<I extends DescMessage, O extends DescMessage> = DescMethod & { readonly input: I; readonly output: O };

@@ -1,5 +1,5 @@
 /** Whom the page calls as. It only decides what the page offers: the servers decide what is allowed. */
-import type { Permission } from "../../src/api/gen/etcd/auth_pb.js";
+import type { Permission } from "../../src/api/gen/etcd/auth_pb.ts";
 
 /** The role that allows everything. */
 export const ROOT_ROLE = "root";

@@ -5,15 +5,15 @@ import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { create, toJson } from "@bufbuild/protobuf";
-import { Admin, type StatusResponse, StatusResponseSchema } from "../../src/api/gen/admin_pb.js";
-import { answer, type Init, row, silent } from "../../src/api/operator/testing/answers.js";
-import { CallError, CODE } from "./call-error.js";
-import { inOrder } from "./choose.js";
-import { Identity } from "./identity.js";
-import { Members } from "./members.js";
-import { afterRunning, Patience } from "./patience.js";
-import { Probes } from "./probes.js";
-import { Statuses } from "./statuses.js";
+import { Admin, type StatusResponse, StatusResponseSchema } from "../../src/api/gen/admin_pb.ts";
+import { answer, type Init, row, silent } from "../../src/api/operator/testing/answers.ts";
+import { CallError, CODE } from "./call-error.ts";
+import { inOrder } from "./choose.ts";
+import { Identity } from "./identity.ts";
+import { Members } from "./members.ts";
+import { afterRunning, Patience } from "./patience.ts";
+import { Probes } from "./probes.ts";
+import { Statuses } from "./statuses.ts";
 
 type Played = { readonly endpoint: string; readonly asked: IncomingMessage[]; readonly end: () => void };
 

@@ -3,21 +3,21 @@
  * that does not answer. It must never repeat a write by itself: without an answer, nobody knows whether it happened.
  */
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { Admin, type StatusResponse } from "../../src/api/gen/admin_pb.js";
-import { Auth } from "../../src/api/gen/etcd/rpc_pb.js";
-import { type Asker, compareRows, gatherStatus, type ServerRow } from "../../src/api/operator/gather.js";
-import { type Health, judge } from "../../src/api/operator/health.js";
-import { membersOf } from "../../src/api/operator/members.js";
-import { parseAddress } from "../../src/base/address.js";
-import { CallError, CODE, hasServerCode, needsLogin, refusalOf } from "./call-error.js";
-import { inOrder } from "./choose.js";
-import { type CallOptions, callAt, type Destination, isListening } from "./http-call.js";
-import { type StreamMethod, streamAt } from "./http-stream.js";
-import { Identity, ROOT_ROLE } from "./identity.js";
-import { Patience } from "./patience.js";
-import { Probes } from "./probes.js";
-import type { Send } from "./relay.js";
-import { Statuses } from "./statuses.js";
+import { Admin, type StatusResponse } from "../../src/api/gen/admin_pb.ts";
+import { Auth } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { type Asker, compareRows, gatherStatus, type ServerRow } from "../../src/api/operator/gather.ts";
+import { type Health, judge } from "../../src/api/operator/health.ts";
+import { membersOf } from "../../src/api/operator/members.ts";
+import { parseAddress } from "../../src/base/address.ts";
+import { CallError, CODE, hasServerCode, needsLogin, refusalOf } from "./call-error.ts";
+import { inOrder } from "./choose.ts";
+import { type CallOptions, callAt, type Destination, isListening } from "./http-call.ts";
+import { type StreamMethod, streamAt } from "./http-stream.ts";
+import { Identity, ROOT_ROLE } from "./identity.ts";
+import { Patience } from "./patience.ts";
+import { Probes } from "./probes.ts";
+import type { Send } from "./relay.ts";
+import { Statuses } from "./statuses.ts";
 
 /** The statuses of all servers, asked for at the same time. */
 export type Cluster = {

@@ -1,8 +1,8 @@
 /** Lists that grow at every member, such as what happened there: each is asked for what is new since the last time. */
 import { useRef } from "preact/hooks";
-import { useCluster } from "./context.js";
-import { atMost } from "./patience.js";
-import { usePoll } from "./poll.js";
+import { useCluster } from "./context.ts";
+import { atMost } from "./patience.ts";
+import { usePoll } from "./poll.ts";
 
 export type News<T> = {
   /** By endpoint. */

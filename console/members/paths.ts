@@ -1,6 +1,6 @@
 /** Where a server takes each call as JSON. It must name only calls that the page makes. */
 import type { DescMethod } from "@bufbuild/protobuf";
-import { Auth, KV, Lease, Watch } from "../../src/api/gen/etcd/rpc_pb.js";
+import { Auth, KV, Lease, Watch } from "../../src/api/gen/etcd/rpc_pb.ts";
 
 /** Etcd's API has paths of its own, by the names of its gateway. */
 const ETCD: ReadonlyMap<DescMethod, string> = new Map<DescMethod, string>([

@@ -1,5 +1,5 @@
 /** Asks each server now and then whether it takes writes. That can take seconds, so no round of statuses waits for it. */
-import type { StatusResponse } from "../../src/api/gen/admin_pb.js";
+import type { StatusResponse } from "../../src/api/gen/admin_pb.ts";
 
 /** The pause after a probe that has passed. */
 const PAUSE_MS = 3000;

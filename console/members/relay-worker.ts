@@ -2,7 +2,7 @@
  * The worker that makes the page's requests to other members; see relay.ts. It must never call an address that its server has not listed:
  * its security policy cannot name IPv6 addresses.
  */
-import type { RelayedPart, RelayedRequest } from "./relay.js";
+import type { RelayedPart, RelayedRequest } from "./relay.ts";
 
 /** The origins of the members. The server declares this in front of the script, from the same list as the script's policy. */
 declare const MEMBERS: readonly string[];

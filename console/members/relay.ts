@@ -3,8 +3,8 @@
  * connect only to its own server, and leaves the rest to workers: each has the policy that the server gave its script, which names the
  * members of that moment. A member that no worker may call gets a new worker.
  */
-import { CallError, CODE } from "./call-error.js";
-import { atMost } from "./patience.js";
+import { CallError, CODE } from "./call-error.ts";
+import { atMost } from "./patience.ts";
 
 /** As `fetch`. */
 export type Send = (url: string, init: RequestInit) => Promise<Response>;

@@ -1,7 +1,7 @@
 /** Which keys the page may change. It only decides what the page offers: the servers decide what is allowed. */
-import { type Permission, Permission_Type } from "../../src/api/gen/etcd/auth_pb.js";
-import { type KeyName, nameOf } from "../parts/key-name.js";
-import { useMembers } from "./context.js";
+import { type Permission, Permission_Type } from "../../src/api/gen/etcd/auth_pb.ts";
+import { type KeyName, nameOf } from "../parts/key-name.ts";
+import { useMembers } from "./context.ts";
 
 export type Rights = {
   /** Whether some key may be changed. */

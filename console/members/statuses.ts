@@ -2,9 +2,9 @@
  * The newest status of each server. A server that is late keeps its last status, and its request goes on. It counts as down once the request
  * fails, or once the servers that do answer have lost it too. Only they can tell of a server that the page cannot ask.
  */
-import type { StatusResponse } from "../../src/api/gen/admin_pb.js";
-import { CallError, CODE } from "./call-error.js";
-import { atMost } from "./patience.js";
+import type { StatusResponse } from "../../src/api/gen/admin_pb.ts";
+import { CallError, CODE } from "./call-error.ts";
+import { atMost } from "./patience.ts";
 
 /** A round of statuses waits this long for a server. */
 const ROUND_MS = 1000;

@@ -1,7 +1,7 @@
 /** Case in several scripts. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { contains } from "./contains.js";
+import { contains } from "./contains.ts";
 
 test("a part is found in any case, and spaces count", () => {
   const cases = [

@@ -13,7 +13,7 @@ export function counted(count: number | bigint, noun: string): string {
 }
 
 /** Sizes and durations, as the command line writes them. */
-export { formatBytes as sizeText, formatDuration as spanText, timeText as duration } from "../../src/base/quantities.js";
+export { formatBytes as sizeText, formatDuration as spanText, timeText as duration } from "../../src/base/quantities.ts";
 
 const SECOND = 1000;
 const MINUTE = 60 * SECOND;

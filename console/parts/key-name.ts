@@ -2,8 +2,8 @@
  * Keys as the page holds and shows them. A key is bytes, often text, and must never be changed by being shown: so the page holds a string
  * with one character for each byte, which sorts as the store does, and shows bytes that are not text as `\x00`.
  */
-import type { Brand } from "../../src/base/brand.js";
-import { utf8Decode, utf8Encode } from "../../src/base/utf8.js";
+import type { Brand } from "../../src/base/brand.ts";
+import { utf8Decode, utf8Encode } from "../../src/base/utf8.ts";
 
 /** The bytes of a key, or of its beginning: each character is one, 0 to 255. */
 export type KeyName = Brand<string, "KeyName">;

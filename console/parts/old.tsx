@@ -1,6 +1,6 @@
 /** Says that what a view shows has stopped following the cluster, and why. */
 import type { JSX } from "preact";
-import { messageOf } from "../../src/base/errors.js";
+import { messageOf } from "../../src/base/errors.ts";
 
 /** `error`: that of the view's latest poll; undefined while it works. */
 export function Old({ error }: { readonly error: unknown }): JSX.Element | null {

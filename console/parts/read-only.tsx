@@ -1,6 +1,6 @@
 /** Tells people why a view's buttons are disabled, and what they need. */
 import type { JSX } from "preact";
-import { useMembers } from "../members/context.js";
+import { useMembers } from "../members/context.ts";
 
 export function ReadOnly(): JSX.Element | null {
   return useMembers().identity.mayWrite ? null : (

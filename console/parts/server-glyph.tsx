@@ -3,8 +3,8 @@
  * still, cross = no answer, square = runs, but tells no status.
  */
 import type { JSX } from "preact";
-import { isStarting, type Refusal, type ServerRow } from "../../src/api/operator/gather.js";
-import { membersOf } from "../../src/api/operator/members.js";
+import { isStarting, type Refusal, type ServerRow } from "../../src/api/operator/gather.ts";
+import { membersOf } from "../../src/api/operator/members.ts";
 
 export type Part = "coordinates" | "votes" | "no vote" | "cut off" | "paused" | "no answer" | "starting" | Refusal;
 

@@ -1,13 +1,13 @@
 /** Shows the page, or the login form from the moment that the servers want one. It must never leave one user's data for the next. */
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { Notice } from "../members/end-token.js";
-import { usePoll } from "../members/poll.js";
-import { storedLogin } from "../members/token.js";
-import { Login } from "./login.js";
-import { LogoutContext } from "./logout.js";
-import { Shell } from "./shell.js";
-import type { Question, TabLogin } from "./tab-login.js";
+import type { Notice } from "../members/end-token.ts";
+import { usePoll } from "../members/poll.ts";
+import { storedLogin } from "../members/token.ts";
+import { Login } from "./login.tsx";
+import { LogoutContext } from "./logout.tsx";
+import { Shell } from "./shell.tsx";
+import type { Question, TabLogin } from "./tab-login.ts";
 import "./gate.css";
 
 const CHECK_EVERY_MS = 2000;

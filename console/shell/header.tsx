@@ -1,14 +1,14 @@
 /** The top of the page: views, the server behind the page, and the cluster's health, in one word. */
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { runs } from "../../src/api/operator/gather.js";
-import { isQuorumIn } from "../../src/api/operator/members.js";
-import { useCluster } from "../members/context.js";
-import { Pebbles } from "../parts/pebbles.js";
-import type { View } from "../views/views.js";
-import { Logout } from "./logout.js";
-import { fragmentOf } from "./route.js";
-import { switchTheme } from "./theme.js";
+import { runs } from "../../src/api/operator/gather.ts";
+import { isQuorumIn } from "../../src/api/operator/members.ts";
+import { useCluster } from "../members/context.ts";
+import { Pebbles } from "../parts/pebbles.tsx";
+import type { View } from "../views/views.ts";
+import { Logout } from "./logout.tsx";
+import { fragmentOf } from "./route.ts";
+import { switchTheme } from "./theme.ts";
 
 type Props = {
   readonly views: readonly View[] /** The id of the view on the page. */;

@@ -1,7 +1,7 @@
 /** The shortcuts that work now, and the words that the page uses without explaining them each time. */
 import type { JSX, RefObject } from "preact";
 import { useState } from "preact/hooks";
-import { activeShortcuts, areShortcutsOff, turnShortcuts } from "./shortcuts.js";
+import { activeShortcuts, areShortcutsOff, turnShortcuts } from "./shortcuts.ts";
 
 const NAMES: Readonly<Record<string, string>> = { " ": "Space", ArrowLeft: "←", ArrowRight: "→", ArrowUp: "↑", ArrowDown: "↓" };
 const WORDS = [

@@ -1,10 +1,10 @@
 /** The form that stands in place of the page while the servers want a login. It must never keep the password. */
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { Auth } from "../../src/api/gen/etcd/rpc_pb.js";
-import { messageOf } from "../../src/base/errors.js";
-import { hasServerCode, refusalOf } from "../members/call-error.js";
-import type { Members } from "../members/members.js";
+import { Auth } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { messageOf } from "../../src/base/errors.ts";
+import { hasServerCode, refusalOf } from "../members/call-error.ts";
+import type { Members } from "../members/members.ts";
 
 /** A password is slow to check, and waits behind those of others. */
 const LOGIN_MS_MIN = 20_000;

@@ -1,9 +1,9 @@
 /** The button that ends the page's login. */
 import { createContext, type JSX } from "preact";
 import { useContext } from "preact/hooks";
-import { useCluster, useMembers } from "../members/context.js";
-import type { Cluster } from "../members/members.js";
-import { shownText } from "../parts/key-name.js";
+import { useCluster, useMembers } from "../members/context.ts";
+import type { Cluster } from "../members/members.ts";
+import { shownText } from "../parts/key-name.ts";
 
 /** Logs out at the servers of `cluster`. */
 export const LogoutContext = createContext<(cluster: Cluster | undefined) => void>(() => {});

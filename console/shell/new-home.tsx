@@ -1,7 +1,7 @@
 /** Tells where the page can be loaded once the server that it came from is gone. */
 import type { JSX } from "preact";
-import { useCluster, useMembers } from "../members/context.js";
-import { storeLogin } from "../members/token.js";
+import { useCluster, useMembers } from "../members/context.ts";
+import { storeLogin } from "../members/token.ts";
 
 export function NewHome(): JSX.Element | null {
   const members = useMembers();

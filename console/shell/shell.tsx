@@ -1,16 +1,16 @@
 /** The frame around every view: header, shortcuts, and the members' status for all. It must never know what a view shows. */
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { ClusterContext, MembersContext } from "../members/context.js";
-import type { Members } from "../members/members.js";
-import { usePoll } from "../members/poll.js";
-import { Old } from "../parts/old.js";
-import { VIEWS } from "../views/views.js";
-import { Header } from "./header.js";
-import { Help } from "./help.js";
-import { NewHome } from "./new-home.js";
-import { go, useRoute } from "./route.js";
-import { onShortcutKey, useShortcuts } from "./shortcuts.js";
+import { ClusterContext, MembersContext } from "../members/context.ts";
+import type { Members } from "../members/members.ts";
+import { usePoll } from "../members/poll.ts";
+import { Old } from "../parts/old.tsx";
+import { VIEWS } from "../views/views.ts";
+import { Header } from "./header.tsx";
+import { Help } from "./help.tsx";
+import { NewHome } from "./new-home.tsx";
+import { go, useRoute } from "./route.ts";
+import { onShortcutKey, useShortcuts } from "./shortcuts.ts";
 import "./tokens.css";
 import "./base.css";
 import "./shell.css";

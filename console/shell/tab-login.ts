@@ -2,14 +2,14 @@
  * Whom this tab calls as, and all that changes it: links, logins, logouts and refusals.
  * It must never leave one user's unsaved text to the next, nor drop it without asking.
  */
-import { Admin } from "../../src/api/gen/admin_pb.js";
-import { Auth } from "../../src/api/gen/etcd/rpc_pb.js";
-import { hasServerCode } from "../members/call-error.js";
-import { endToken, type Notice } from "../members/end-token.js";
-import { Identity } from "../members/identity.js";
-import type { Cluster, Members } from "../members/members.js";
-import { isConsoleToken, isLoggedOut, type Login, markLoggedOut, storedLogin, storeLogin, takeToken, VISITOR } from "../members/token.js";
-import { dropDrafts, hasUnsaved } from "../views/keys/drafts.js";
+import { Admin } from "../../src/api/gen/admin_pb.ts";
+import { Auth } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { hasServerCode } from "../members/call-error.ts";
+import { endToken, type Notice } from "../members/end-token.ts";
+import { Identity } from "../members/identity.ts";
+import type { Cluster, Members } from "../members/members.ts";
+import { isConsoleToken, isLoggedOut, type Login, markLoggedOut, storedLogin, storeLogin, takeToken, VISITOR } from "../members/token.ts";
+import { dropDrafts, hasUnsaved } from "../views/keys/drafts.ts";
 
 /** Whether unsaved text may be dropped, so that `action` can be done. */
 export type Question = { readonly action: "log in" | "log out"; readonly proceed: () => void };

@@ -1,12 +1,12 @@
 /** The views of the page, in the order of the header. A new view needs a line here and a folder. */
 import type { FunctionComponent } from "preact";
-import type { Cluster } from "../members/members.js";
-import { BreakItView } from "./break-it/break-it.js";
-import { ClientsView } from "./clients/clients.js";
-import { ClusterView } from "./cluster/cluster.js";
-import { KeysView } from "./keys/keys.js";
-import { MembersView } from "./members/members.js";
-import { UsersView } from "./users/users.js";
+import type { Cluster } from "../members/members.ts";
+import { BreakItView } from "./break-it/break-it.tsx";
+import { ClientsView } from "./clients/clients.tsx";
+import { ClusterView } from "./cluster/cluster.tsx";
+import { KeysView } from "./keys/keys.tsx";
+import { MembersView } from "./members/members.tsx";
+import { UsersView } from "./users/users.tsx";
 
 export type View = {
   /** As it stands in the address: `#keys`. */

@@ -2,14 +2,14 @@
  * One gRPC call between a simulated client and one life of a server: both directions with their latency, the server's `ServerStream`, and
  * flow control. A unary call is a stream with one message each way. Nothing that a dead process sends may reach the client.
  */
-import { concatBytes, EMPTY_BYTES } from "../../src/base/bytes.js";
-import type { Clock } from "../../src/core/ports/clock.js";
-import type { Caller } from "../../src/grpc/terms/caller.js";
-import type { Metadata } from "../../src/grpc/terms/metadata.js";
-import type { CancelReason, Outflow, ServerStream } from "../../src/grpc/terms/service.js";
-import { GRPC_STATUS, type GrpcStatus } from "../../src/grpc/terms/status.js";
-import { type Engine, MICROS_A_MILLI } from "../engine/engine.js";
-import type { Host } from "../engine/host.js";
+import { concatBytes, EMPTY_BYTES } from "../../src/base/bytes.ts";
+import type { Clock } from "../../src/core/ports/clock.ts";
+import type { Caller } from "../../src/grpc/terms/caller.ts";
+import type { Metadata } from "../../src/grpc/terms/metadata.ts";
+import type { CancelReason, Outflow, ServerStream } from "../../src/grpc/terms/service.ts";
+import { GRPC_STATUS, type GrpcStatus } from "../../src/grpc/terms/status.ts";
+import { type Engine, MICROS_A_MILLI } from "../engine/engine.ts";
+import type { Host } from "../engine/host.ts";
 
 /** One way between a client and a server. */
 export const LATENCY_MICROS = 50;

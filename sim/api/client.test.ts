@@ -2,16 +2,16 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { create, toBinary } from "@bufbuild/protobuf";
-import { KV, RangeResponseSchema, Watch } from "../../src/api/gen/etcd/rpc_pb.js";
-import { concatBytes } from "../../src/base/bytes.js";
-import { pathOf } from "../../src/grpc/terms/path.js";
-import type { OutflowSink, StreamHandler, UnaryHandler } from "../../src/grpc/terms/service.js";
-import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
-import { Engine } from "../engine/engine.js";
-import { Host } from "../engine/host.js";
-import { drain } from "../testing/drain.js";
-import { ApiClient, type Options, revisionOf } from "./client.js";
-import { ClientPort } from "./port.js";
+import { KV, RangeResponseSchema, Watch } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { concatBytes } from "../../src/base/bytes.ts";
+import { pathOf } from "../../src/grpc/terms/path.ts";
+import type { OutflowSink, StreamHandler, UnaryHandler } from "../../src/grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../src/grpc/terms/status.ts";
+import { Engine } from "../engine/engine.ts";
+import { Host } from "../engine/host.ts";
+import { drain } from "../testing/drain.ts";
+import { ApiClient, type Options, revisionOf } from "./client.ts";
+import { ClientPort } from "./port.ts";
 
 const SECOND = 1_000_000;
 

@@ -12,16 +12,16 @@ import {
   type MessageShape,
   toBinary,
 } from "@bufbuild/protobuf";
-import type { Caller } from "../../src/grpc/terms/caller.js";
-import { type Metadata, metadataGet } from "../../src/grpc/terms/metadata.js";
-import { pathOf } from "../../src/grpc/terms/path.js";
-import type { CancelReason } from "../../src/grpc/terms/service.js";
-import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
-import { type Engine, MICROS_A_MILLI } from "../engine/engine.js";
-import type { Tally } from "../engine/tally.js";
-import { Violation } from "../observer.js";
-import type { Ending } from "./call.js";
-import type { ClientPort } from "./port.js";
+import type { Caller } from "../../src/grpc/terms/caller.ts";
+import { type Metadata, metadataGet } from "../../src/grpc/terms/metadata.ts";
+import { pathOf } from "../../src/grpc/terms/path.ts";
+import type { CancelReason } from "../../src/grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../src/grpc/terms/status.ts";
+import { type Engine, MICROS_A_MILLI } from "../engine/engine.ts";
+import type { Tally } from "../engine/tally.ts";
+import { Violation } from "../observer.ts";
+import type { Ending } from "./call.ts";
+import type { ClientPort } from "./port.ts";
 
 /** A process on the server's machine that proves nothing. */
 export const PLAIN_CALLER: Caller = { address: "127.0.0.1:50000", isLoopback: true, isEncrypted: true, proof: null };

@@ -1,9 +1,9 @@
 /** The client port of one life of a server: it hands simulated calls to the production services, as `src/grpc` does with real ones. */
-import { KV } from "../../src/api/gen/etcd/rpc_pb.js";
-import { pathOf } from "../../src/grpc/terms/path.js";
-import type { GrpcServices, Responder, UnaryHandler } from "../../src/grpc/terms/service.js";
-import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
-import { Call, type CallOptions, type Life } from "./call.js";
+import { KV } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { pathOf } from "../../src/grpc/terms/path.ts";
+import type { GrpcServices, Responder, UnaryHandler } from "../../src/grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../src/grpc/terms/status.ts";
+import { Call, type CallOptions, type Life } from "./call.ts";
 
 /** Each call has a connection of its own, and is its first stream. */
 const STREAM = 1;

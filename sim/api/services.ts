@@ -1,16 +1,16 @@
 /** Builds the production services of one life of a server, with its users, logins and audit log, on the simulator's ports. */
-import { Audit } from "../../src/api/rpc/audit/audit.js";
-import { Passwords } from "../../src/api/rpc/auth/passwords.js";
-import { spareTokens } from "../../src/api/rpc/auth/spare-tokens.js";
-import { startUsers } from "../../src/api/rpc/auth/users.js";
-import { type ClientServices, clientServices, type ServicesOptions } from "../../src/api/services.js";
-import type { Random } from "../../src/core/ports/random.js";
-import type { Server } from "../../src/core/server/server.js";
-import type { ServerConfig } from "../../src/core/server/terms/config.js";
-import type { Logger } from "../../src/core/server/terms/logger.js";
-import type { Secret } from "../../src/grpc/terms/caller.js";
-import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
-import { SimCrypto } from "../engine/crypto.js";
+import { Audit } from "../../src/api/rpc/audit/audit.ts";
+import { Passwords } from "../../src/api/rpc/auth/passwords.ts";
+import { spareTokens } from "../../src/api/rpc/auth/spare-tokens.ts";
+import { startUsers } from "../../src/api/rpc/auth/users.ts";
+import { type ClientServices, clientServices, type ServicesOptions } from "../../src/api/services.ts";
+import type { Random } from "../../src/core/ports/random.ts";
+import type { Server } from "../../src/core/server/server.ts";
+import type { ServerConfig } from "../../src/core/server/terms/config.ts";
+import type { Logger } from "../../src/core/server/terms/logger.ts";
+import type { Secret } from "../../src/grpc/terms/caller.ts";
+import { GRPC_STATUS } from "../../src/grpc/terms/status.ts";
+import { SimCrypto } from "../engine/crypto.ts";
 
 /** All servers have the same secret. */
 const SECRETS: readonly Secret[] = [{ key: new Uint8Array(32).fill(7), fingerprint: "simulated" }];

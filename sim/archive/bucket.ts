@@ -1,8 +1,8 @@
 /** A bucket that is slow or full, fails, loses answers, and may refuse to replace objects or keep their versions. */
-import type { Bucket } from "../../src/tools/archive/bucket/bucket.js";
-import { BucketFailure } from "../../src/tools/archive/bucket/failure.js";
-import { MemoryBucket } from "../../src/tools/archive/testing/memory-bucket.js";
-import type { World } from "./world.js";
+import type { Bucket } from "../../src/tools/archive/bucket/bucket.ts";
+import { BucketFailure } from "../../src/tools/archive/bucket/failure.ts";
+import { MemoryBucket } from "../../src/tools/archive/testing/memory-bucket.ts";
+import type { World } from "./world.ts";
 
 export const TRAVEL_MS_MAX = 40;
 

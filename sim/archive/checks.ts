@@ -1,25 +1,25 @@
 /** Reads the archive as `list` and `extract` do, loads each file, and compares it with the model. */
 import assert from "node:assert/strict";
-import { hasPrefix } from "../../src/base/compare-bytes.js";
-import { importOf } from "../../src/core/etcd-file/testing/files.js";
-import type { UserListing } from "../../src/core/kv/auth/model.js";
-import { NO_LEASE, type Pair } from "../../src/core/kv/model.js";
-import { CliError } from "../../src/terminal/errors.js";
-import type { Timeline } from "../../src/tools/archive/format/catalog.js";
-import { UNKNOWN_TTL_SECONDS } from "../../src/tools/archive/format/part.js";
-import { completeMsOf, readLastHeaders } from "../../src/tools/archive/read/age.js";
-import { doubtMsOf } from "../../src/tools/archive/read/doubt.js";
-import { nextExpiry } from "../../src/tools/archive/read/expiry.js";
-import { snapshotOf } from "../../src/tools/archive/read/extract.js";
-import { type Gap, gapsOf } from "../../src/tools/archive/read/gaps.js";
-import { type Point, resolvePoint, type Wanted } from "../../src/tools/archive/read/point.js";
-import { type ArchiveReader, openArchive } from "../../src/tools/archive/read/reader.js";
-import { readKeys } from "../../src/tools/archive/read/state.js";
-import { chooseUsers } from "../../src/tools/archive/read/users.js";
-import { verifyArchive } from "../../src/tools/archive/read/verify.js";
-import { MemoryBucket } from "../../src/tools/archive/testing/memory-bucket.js";
-import type { History } from "./history.js";
-import { CALM_MS, type Sight, type Stage } from "./stage.js";
+import { hasPrefix } from "../../src/base/compare-bytes.ts";
+import { importOf } from "../../src/core/etcd-file/testing/files.ts";
+import type { UserListing } from "../../src/core/kv/auth/model.ts";
+import { NO_LEASE, type Pair } from "../../src/core/kv/model.ts";
+import { CliError } from "../../src/terminal/errors.ts";
+import type { Timeline } from "../../src/tools/archive/format/catalog.ts";
+import { UNKNOWN_TTL_SECONDS } from "../../src/tools/archive/format/part.ts";
+import { completeMsOf, readLastHeaders } from "../../src/tools/archive/read/age.ts";
+import { doubtMsOf } from "../../src/tools/archive/read/doubt.ts";
+import { nextExpiry } from "../../src/tools/archive/read/expiry.ts";
+import { snapshotOf } from "../../src/tools/archive/read/extract.ts";
+import { type Gap, gapsOf } from "../../src/tools/archive/read/gaps.ts";
+import { type Point, resolvePoint, type Wanted } from "../../src/tools/archive/read/point.ts";
+import { type ArchiveReader, openArchive } from "../../src/tools/archive/read/reader.ts";
+import { readKeys } from "../../src/tools/archive/read/state.ts";
+import { chooseUsers } from "../../src/tools/archive/read/users.ts";
+import { verifyArchive } from "../../src/tools/archive/read/verify.ts";
+import { MemoryBucket } from "../../src/tools/archive/testing/memory-bucket.ts";
+import type { History } from "./history.ts";
+import { CALM_MS, type Sight, type Stage } from "./stage.ts";
 
 /** The archiver knows the moment of a jump only as well as it looks at its clock. */
 const JUMP_DOUBT_MS = 2000;

@@ -12,14 +12,14 @@ import {
   parseKeep,
   parseName,
   parseTimeline,
-} from "../../src/tools/archive/format/names.js";
-import { checkObject, hasAuth, type UsersMark, usersVersion } from "../../src/tools/archive/format/object.js";
-import { decodePart } from "../../src/tools/archive/format/part.js";
-import { metricsText } from "../../src/tools/archive/record/metrics.js";
-import type { RunStatus } from "../../src/tools/archive/record/status.js";
-import type { Contents } from "./contents.js";
-import type { History } from "./history.js";
-import type { World } from "./world.js";
+} from "../../src/tools/archive/format/names.ts";
+import { checkObject, hasAuth, type UsersMark, usersVersion } from "../../src/tools/archive/format/object.ts";
+import { decodePart } from "../../src/tools/archive/format/part.ts";
+import { metricsText } from "../../src/tools/archive/record/metrics.ts";
+import type { RunStatus } from "../../src/tools/archive/record/status.ts";
+import type { Contents } from "./contents.ts";
+import type { History } from "./history.ts";
+import type { World } from "./world.ts";
 
 /** The truth against which claims are judged. `Stage` explains the fields. */
 type Model = {

@@ -1,14 +1,14 @@
 /** A cluster behind the archiver's port. It answers from the model, late, and not at all while it is down. */
 import { createHash } from "node:crypto";
-import { StoreError } from "../../src/client/error.js";
-import { encodeFields } from "../../src/core/etcd-file/fields.js";
-import { fileOf } from "../../src/core/etcd-file/testing/files.js";
-import { leaseId, NO_LEASE, type Pair } from "../../src/core/kv/model.js";
-import { Store } from "../../src/core/kv/store.js";
-import { usersVersion } from "../../src/tools/archive/format/object.js";
-import { Compacted, type RevisionSlice, type Source, type SourceCluster } from "../../src/tools/common/follow/cluster.js";
-import type { History } from "./history.js";
-import type { World } from "./world.js";
+import { StoreError } from "../../src/client/error.ts";
+import { encodeFields } from "../../src/core/etcd-file/fields.ts";
+import { fileOf } from "../../src/core/etcd-file/testing/files.ts";
+import { leaseId, NO_LEASE, type Pair } from "../../src/core/kv/model.ts";
+import { Store } from "../../src/core/kv/store.ts";
+import { usersVersion } from "../../src/tools/archive/format/object.ts";
+import { Compacted, type RevisionSlice, type Source, type SourceCluster } from "../../src/tools/common/follow/cluster.ts";
+import type { History } from "./history.ts";
+import type { World } from "./world.ts";
 
 /** What a cluster needs of the process that calls it. */
 export type Caller = { readonly hasLogin: boolean; isCutOff(): boolean; pause(ms: number): Promise<void>; onRead(history: History): void };

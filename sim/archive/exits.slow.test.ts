@@ -2,15 +2,15 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
-import { StoreError } from "../../src/client/error.js";
-import { CliError } from "../../src/terminal/errors.js";
-import { BucketFailure } from "../../src/tools/archive/bucket/failure.js";
-import { HEAD } from "../../src/tools/archive/format/names.js";
-import { explainRequest } from "../../src/tools/common/connect/failures.js";
-import type { Source } from "../../src/tools/common/follow/cluster.js";
-import { SimCluster } from "./cluster.js";
-import { History } from "./history.js";
-import { MINUTE_MS, Stage } from "./stage.js";
+import { StoreError } from "../../src/client/error.ts";
+import { CliError } from "../../src/terminal/errors.ts";
+import { BucketFailure } from "../../src/tools/archive/bucket/failure.ts";
+import { HEAD } from "../../src/tools/archive/format/names.ts";
+import { explainRequest } from "../../src/tools/common/connect/failures.ts";
+import type { Source } from "../../src/tools/common/follow/cluster.ts";
+import { SimCluster } from "./cluster.ts";
+import { History } from "./history.ts";
+import { MINUTE_MS, Stage } from "./stage.ts";
 
 type Case = readonly [status: number, message: RegExp, cause: (stage: Stage) => unknown];
 

@@ -1,12 +1,12 @@
 /** What goes wrong, and what an operator then does. Each begins and ends with archivers that run. */
 import assert from "node:assert/strict";
-import { CliError } from "../../src/terminal/errors.js";
-import { TRAVEL_MS_MAX } from "./bucket.js";
-import { checkList, checkNewest, extract, isOlder, readArchive } from "./checks.js";
-import { SimCluster } from "./cluster.js";
-import { History } from "./history.js";
-import type { Flags } from "./process.js";
-import { CALM_MS, KEEPS_MS, MINUTE_MS, type Stage } from "./stage.js";
+import { CliError } from "../../src/terminal/errors.ts";
+import { TRAVEL_MS_MAX } from "./bucket.ts";
+import { checkList, checkNewest, extract, isOlder, readArchive } from "./checks.ts";
+import { SimCluster } from "./cluster.ts";
+import { History } from "./history.ts";
+import type { Flags } from "./process.ts";
+import { CALM_MS, KEEPS_MS, MINUTE_MS, type Stage } from "./stage.ts";
 
 const MONTH_MS = 30 * 24 * 60 * MINUTE_MS;
 

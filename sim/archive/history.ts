@@ -1,8 +1,8 @@
 /** The model: every revision, lease and change of users of one life of a cluster, in plain lists. */
-import { EMPTY_BYTES } from "../../src/base/bytes.js";
-import type { UserListing } from "../../src/core/kv/auth/model.js";
-import { type LeaseId, leaseId, NO_LEASE, type Pair, revision } from "../../src/core/kv/model.js";
-import type { World } from "./world.js";
+import { EMPTY_BYTES } from "../../src/base/bytes.ts";
+import type { UserListing } from "../../src/core/kv/auth/model.ts";
+import { type LeaseId, leaseId, NO_LEASE, type Pair, revision } from "../../src/core/kv/model.ts";
+import type { World } from "./world.ts";
 
 const ROOT = { name: "root", passwordHash: EMPTY_BYTES, noPassword: true, roles: ["root"] };
 const NO_USERS: UserListing = { isEnabled: false, revision: 1, users: [ROOT], roles: [] };

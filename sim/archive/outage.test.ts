@@ -1,8 +1,8 @@
 /** The archiver loses its server while the bucket is down. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { extract, readArchive } from "./checks.js";
-import { MINUTE_MS, Stage } from "./stage.js";
+import { extract, readArchive } from "./checks.ts";
+import { MINUTE_MS, Stage } from "./stage.ts";
 
 /** `between` runs while no server answers. Five writes follow, and then the bucket returns. Gives a time between the two. */
 async function outage(stage: Stage, between: () => unknown): Promise<number> {

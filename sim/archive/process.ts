@@ -1,11 +1,11 @@
 /** One run of the real archiver on simulated ports. After a kill, nothing that it waits for happens. */
 import { gzipSync } from "node:zlib";
-import { Archiver, type RunOptions } from "../../src/tools/archive/record/archiver.js";
-import type { SimBucket } from "./bucket.js";
-import type { Claims } from "./claims.js";
-import type { SimCluster } from "./cluster.js";
-import type { History } from "./history.js";
-import type { World } from "./world.js";
+import { Archiver, type RunOptions } from "../../src/tools/archive/record/archiver.ts";
+import type { SimBucket } from "./bucket.ts";
+import type { Claims } from "./claims.ts";
+import type { SimCluster } from "./cluster.ts";
+import type { History } from "./history.ts";
+import type { World } from "./world.ts";
 
 export type Flags = Pick<RunOptions, "everyMs" | "baseEveryMs" | "keepMs" | "sizes" | "recipients" | "newCluster" | "endTimelines"> & {
   readonly hasLogin: boolean;

@@ -1,8 +1,8 @@
 /** One seed: the real archiver records a model cluster through a row of faults, and then all that it wrote is checked. */
 import assert from "node:assert/strict";
-import { checkArchive, checkKept, checkList, checkNewest, type Tally } from "./checks.js";
-import { FAULTS, stopAll } from "./faults.js";
-import { CALM_MS, Stage } from "./stage.js";
+import { checkArchive, checkKept, checkList, checkNewest, type Tally } from "./checks.ts";
+import { FAULTS, stopAll } from "./faults.ts";
+import { CALM_MS, Stage } from "./stage.ts";
 
 const FAULTS_PER_SEED = 8;
 

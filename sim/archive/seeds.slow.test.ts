@@ -1,11 +1,11 @@
 /** The archiver on simulated ports. TEST_SEED=FIRST first runs ten seeds from that one on. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { IS_SHORT, SEED, sized } from "../../src/base/testing/run-settings.js";
-import type { Tally } from "./checks.js";
-import { FAULTS, stopAll } from "./faults.js";
-import { runSeed } from "./run.js";
-import { Stage } from "./stage.js";
+import { IS_SHORT, SEED, sized } from "../../src/base/testing/run-settings.ts";
+import type { Tally } from "./checks.ts";
+import { FAULTS, stopAll } from "./faults.ts";
+import { runSeed } from "./run.ts";
+import { Stage } from "./stage.ts";
 
 const range = (first: number, last: number): readonly number[] => Array.from({ length: last - first + 1 }, (_, at) => first + at);
 /** In seed 49 a timeline expires, which is rare. */

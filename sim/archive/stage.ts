@@ -1,15 +1,15 @@
 /** A cluster under load, its archivers and their bucket, and what an observer notes of them for the checks. */
 import assert from "node:assert/strict";
-import { hasCode } from "../../src/client/checks.js";
-import type { UserListing } from "../../src/core/kv/auth/model.js";
-import { CliError } from "../../src/terminal/errors.js";
-import { SimBucket } from "./bucket.js";
-import { Claims } from "./claims.js";
-import { SimCluster } from "./cluster.js";
-import { Contents } from "./contents.js";
-import { History } from "./history.js";
-import { type Flags, SimProcess } from "./process.js";
-import { World } from "./world.js";
+import { hasCode } from "../../src/client/checks.ts";
+import type { UserListing } from "../../src/core/kv/auth/model.ts";
+import { CliError } from "../../src/terminal/errors.ts";
+import { SimBucket } from "./bucket.ts";
+import { Claims } from "./claims.ts";
+import { SimCluster } from "./cluster.ts";
+import { Contents } from "./contents.ts";
+import { History } from "./history.ts";
+import { type Flags, SimProcess } from "./process.ts";
+import { World } from "./world.ts";
 
 export const MINUTE_MS = 60_000;
 /** Enough for an archiver to recover from any fault, and for an idle cluster to get a part where the head rests. */

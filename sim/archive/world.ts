@@ -1,7 +1,7 @@
 /** Virtual time, the machine's clock, and chance. Everything that the archiver waits for is an event of this queue. */
 import { setImmediate } from "node:timers/promises";
-import { nextChance, nextInt, type Prng, seedPrng } from "../../src/base/prng.js";
-import { EventHeap } from "../engine/event-heap.js";
+import { nextChance, nextInt, type Prng, seedPrng } from "../../src/base/prng.ts";
+import { EventHeap } from "../engine/event-heap.ts";
 
 const START_MS = Date.UTC(2026, 2, 1);
 

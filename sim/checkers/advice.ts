@@ -2,10 +2,10 @@
  * Checks the servers' advice against the simulated world: none may advise to bring back a server, or to check the network to it, while
  * that server runs and the network to it is whole. It reads the sentences as an operator would, and asks the servers for no excuse.
  */
-import type { Event } from "../../src/paxos/terms/effect.js";
-import type { Cluster } from "../cluster/cluster.js";
-import type { Machine } from "../cluster/machine.js";
-import { type Observer, Violation } from "../observer.js";
+import type { Event } from "../../src/paxos/terms/effect.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { Machine } from "../cluster/machine.ts";
+import { type Observer, Violation } from "../observer.ts";
 
 const SAMPLE_MICROS = 250_000;
 /** A server that has returned, or a network that has healed, cannot be noticed at once: a lost dial may take this long to time out. */

@@ -1,13 +1,13 @@
 /** Names the protocol cases that a message, a step or a configuration entry shows, for coverage.ts. Pure. */
 
-import type { ReplicaState } from "../../src/paxos/replica.js";
-import type { Batch } from "../../src/paxos/terms/batch.js";
-import { type Configuration, rosterEntry } from "../../src/paxos/terms/configuration.js";
-import type { Effect, Event } from "../../src/paxos/terms/effect.js";
-import type { Slot } from "../../src/paxos/terms/ids.js";
-import type { Message } from "../../src/paxos/terms/message.js";
-import { governing, type History } from "../../src/paxos/testing/invariants/cluster.js";
-import { isQuorumOf } from "../../src/paxos/testing/invariants/configuration.js";
+import type { ReplicaState } from "../../src/paxos/replica.ts";
+import type { Batch } from "../../src/paxos/terms/batch.ts";
+import { type Configuration, rosterEntry } from "../../src/paxos/terms/configuration.ts";
+import type { Effect, Event } from "../../src/paxos/terms/effect.ts";
+import type { Slot } from "../../src/paxos/terms/ids.ts";
+import type { Message } from "../../src/paxos/terms/message.ts";
+import { governing, type History } from "../../src/paxos/testing/invariants/cluster.ts";
+import { isQuorumOf } from "../../src/paxos/testing/invariants/configuration.ts";
 
 /** The membership changes between two configurations. */
 export function changesBetween(before: Configuration, after: Configuration): readonly string[] {

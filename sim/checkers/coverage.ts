@@ -2,11 +2,11 @@
  * The cases that a batch of seeds must cover, because a clean run says nothing about code that it never reached. Each is a name in the
  * tally.
  */
-import { answeredCase } from "../api/client.js";
-import type { Tally } from "../engine/tally.js";
-import { FAULT_KINDS } from "../scenario/faults.js";
-import { OLD_LEVELS, RISE_MOMENTS, RUNBOOKS } from "../scenario/scenario.js";
-import { SIMULATED_CALLS } from "../workload/calls.js";
+import { answeredCase } from "../api/client.ts";
+import type { Tally } from "../engine/tally.ts";
+import { FAULT_KINDS } from "../scenario/faults.ts";
+import { OLD_LEVELS, RISE_MOMENTS, RUNBOOKS } from "../scenario/scenario.ts";
+import { SIMULATED_CALLS } from "../workload/calls.ts";
 
 /** A smaller batch may miss a case by chance and is not judged. */
 export const COVERAGE_SEEDS_MIN = 200;

@@ -2,12 +2,12 @@
  * Checks that no data directory holds a record or snapshot above its format, which is all that keeps older builds out (PROTOCOL §4.10).
  * It reads the disks for itself, and must use none of the program's rules about levels.
  */
-import { utf8Decode } from "../../src/base/utf8.js";
-import { snapshotName } from "../../src/core/storage/directory/layout.js";
-import type { WalRecord } from "../../src/paxos/terms/record.js";
-import type { Cluster } from "../cluster/cluster.js";
-import { DIRECTORY, type Machine } from "../cluster/machine.js";
-import { type Observer, Violation } from "../observer.js";
+import { utf8Decode } from "../../src/base/utf8.ts";
+import { snapshotName } from "../../src/core/storage/directory/layout.ts";
+import type { WalRecord } from "../../src/paxos/terms/record.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { DIRECTORY, type Machine } from "../cluster/machine.ts";
+import { type Observer, Violation } from "../observer.ts";
 
 /** Level 9 has format 7, and each level after it has the next. */
 const LEVEL_OVER_FORMAT = 2;

@@ -1,8 +1,8 @@
 /** When all clients have left, every budget, queue and pin of a healthy server must return to zero. */
-import type { Cluster } from "../cluster/cluster.js";
-import type { Machine } from "../cluster/machine.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import { Violation } from "../observer.js";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { Machine } from "../cluster/machine.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import { Violation } from "../observer.ts";
 
 /** Shorter than the time after which a server cuts off a stalled answer or backup, which would hide that it was forgotten. */
 const RETURN_MS = 20_000;

@@ -3,15 +3,15 @@
  * bytes of the new level. It must use none of the program's rules about levels.
  */
 
-import type { Configuration } from "../../src/paxos/terms/configuration.js";
-import type { Effect, Event } from "../../src/paxos/terms/effect.js";
-import type { Message } from "../../src/paxos/terms/message.js";
-import type { History } from "../../src/paxos/testing/invariants/cluster.js";
-import type { Cluster } from "../cluster/cluster.js";
-import type { Machine } from "../cluster/machine.js";
-import { type Observer, Violation } from "../observer.js";
-import { NEXT_LEVEL, OLDEST_LEVEL } from "../scenario/scenario.js";
-import { levelNamedIn, pinnedLevel } from "./formats.js";
+import type { Configuration } from "../../src/paxos/terms/configuration.ts";
+import type { Effect, Event } from "../../src/paxos/terms/effect.ts";
+import type { Message } from "../../src/paxos/terms/message.ts";
+import type { History } from "../../src/paxos/testing/invariants/cluster.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { Machine } from "../cluster/machine.ts";
+import { type Observer, Violation } from "../observer.ts";
+import { NEXT_LEVEL, OLDEST_LEVEL } from "../scenario/scenario.ts";
+import { levelNamedIn, pinnedLevel } from "./formats.ts";
 
 export type LevelAt = (slot: number) => number;
 

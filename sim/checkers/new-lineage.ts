@@ -2,15 +2,15 @@
  * Checks the directory that a forced recovery creates (PROTOCOL §4.7). It must hold the reported log, an entry that skips revisions, and
  * one that makes the new replica the only voter. The checks follow the specification, never the tool's code.
  */
-import type { Merged } from "../../src/core/offline/merge.js";
-import { formatBallot } from "../../src/paxos/terms/ballot.js";
-import type { Batch } from "../../src/paxos/terms/batch.js";
-import type { Configuration } from "../../src/paxos/terms/configuration.js";
-import type { Address } from "../../src/paxos/terms/ids.js";
-import { type Durable, durableDecided } from "../../src/paxos/terms/record.js";
-import { type History, historyAfterRecovery } from "../../src/paxos/testing/invariants/cluster.js";
-import { Violation } from "../observer.js";
-import { recoveredLog, type SyncedState } from "./recovery-claims.js";
+import type { Merged } from "../../src/core/offline/merge.ts";
+import { formatBallot } from "../../src/paxos/terms/ballot.ts";
+import type { Batch } from "../../src/paxos/terms/batch.ts";
+import type { Configuration } from "../../src/paxos/terms/configuration.ts";
+import type { Address } from "../../src/paxos/terms/ids.ts";
+import { type Durable, durableDecided } from "../../src/paxos/terms/record.ts";
+import { type History, historyAfterRecovery } from "../../src/paxos/testing/invariants/cluster.ts";
+import { Violation } from "../observer.ts";
+import { recoveredLog, type SyncedState } from "./recovery-claims.ts";
 
 /** The tool's report, and the state on the disk that it created. */
 export type NewLineage = { readonly merged: Merged; readonly durable: Readonly<Durable> };

@@ -2,9 +2,9 @@
  * Checks that a write is refused for slow replication only while a link really cannot carry the load (PROTOCOL §1.11). It goes by the
  * network's own queues. A burst, a dip or a paused process is no reason.
  */
-import type { Cluster } from "../cluster/cluster.js";
-import type { Link } from "../network/link.js";
-import { type Observer, Violation } from "../observer.js";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { Link } from "../network/link.ts";
+import { type Observer, Violation } from "../observer.ts";
 
 /** The name under which the clients count such refusals. */
 const REFUSED_FOR_LINK = "write refused for a full link";

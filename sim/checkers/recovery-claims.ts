@@ -5,13 +5,13 @@
  * - never replace a value that may be decided with one that is not;
  * - refuse only when it has to.
  */
-import type { Merged } from "../../src/core/offline/merge.js";
-import { type Ballot, compareBallots } from "../../src/paxos/terms/ballot.js";
-import type { Batch } from "../../src/paxos/terms/batch.js";
-import type { ReplicaId, Slot } from "../../src/paxos/terms/ids.js";
-import { type Durable, durableDecided } from "../../src/paxos/terms/record.js";
-import { chosenVotes, type History } from "../../src/paxos/testing/invariants/cluster.js";
-import { Violation } from "../observer.js";
+import type { Merged } from "../../src/core/offline/merge.ts";
+import { type Ballot, compareBallots } from "../../src/paxos/terms/ballot.ts";
+import type { Batch } from "../../src/paxos/terms/batch.ts";
+import type { ReplicaId, Slot } from "../../src/paxos/terms/ids.ts";
+import { type Durable, durableDecided } from "../../src/paxos/terms/record.ts";
+import { chosenVotes, type History } from "../../src/paxos/testing/invariants/cluster.ts";
+import { Violation } from "../observer.ts";
 
 /** The state that a survivor had synced when it stopped. */
 export type SyncedState = Readonly<Durable>;

@@ -1,14 +1,14 @@
 /** Checks that this build adds no command to a log below its level (PROTOCOL §4.10), and counts the cases that the rise meets. */
-import type { Batch } from "../../src/paxos/terms/batch.js";
-import type { Effect, Event } from "../../src/paxos/terms/effect.js";
-import type { Address } from "../../src/paxos/terms/ids.js";
-import type { Header, Message } from "../../src/paxos/terms/message.js";
-import type { Cluster } from "../cluster/cluster.js";
-import type { Machine } from "../cluster/machine.js";
-import { type Observer, Violation } from "../observer.js";
-import { RISE_MOMENTS, type RiseMoment, THIS_LEVEL } from "../scenario/scenario.js";
-import { isPinning, levelNamedIn, pinnedLevel } from "./formats.js";
-import { levelIn } from "./levels.js";
+import type { Batch } from "../../src/paxos/terms/batch.ts";
+import type { Effect, Event } from "../../src/paxos/terms/effect.ts";
+import type { Address } from "../../src/paxos/terms/ids.ts";
+import type { Header, Message } from "../../src/paxos/terms/message.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { Machine } from "../cluster/machine.ts";
+import { type Observer, Violation } from "../observer.ts";
+import { RISE_MOMENTS, type RiseMoment, THIS_LEVEL } from "../scenario/scenario.ts";
+import { isPinning, levelNamedIn, pinnedLevel } from "./formats.ts";
+import { levelIn } from "./levels.ts";
 
 /** The moments of the rise that a server of this build reaches with a step. Most steps reach none. */
 export function riseMomentsOf({ census, protocol }: Cluster, machine: Machine, effects: readonly Effect[]): readonly RiseMoment[] {

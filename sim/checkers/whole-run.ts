@@ -1,12 +1,12 @@
 /** The checks at the end of a run: the answers against the log, the final state of every server, and linearizability. */
-import { checkHistory } from "../../src/tools/common/linearizability/check.js";
-import { explain } from "../../src/tools/common/linearizability/explain.js";
-import type { Operation } from "../../src/tools/common/linearizability/operation.js";
-import type { Cluster } from "../cluster/cluster.js";
-import { Violation } from "../observer.js";
-import type { Clients } from "../workload/clients.js";
-import { checkEnd } from "./store/durability.js";
-import type { WitnessChecker } from "./store/witness.js";
+import { checkHistory } from "../../src/tools/common/linearizability/check.ts";
+import { explain } from "../../src/tools/common/linearizability/explain.ts";
+import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { Violation } from "../observer.ts";
+import type { Clients } from "../workload/clients.ts";
+import { checkEnd } from "./store/durability.ts";
+import type { WitnessChecker } from "./store/witness.ts";
 
 /** Operations from before a forced recovery: `witnessed` for the witness, `seen` for the linearizability check. */
 export type Earlier = { readonly witnessed: readonly Operation[]; readonly seen: readonly Operation[] };

@@ -1,11 +1,11 @@
 /** `npm run sim -- --client`: seeds in which the npm client runs, and the promises that it breaks. */
 import { writeFileSync } from "node:fs";
-import { messageOf } from "../../src/base/errors.js";
-import { badArgument, EXIT } from "../../src/terminal/errors.js";
-import type { Flags } from "../../src/terminal/flags.js";
-import * as real from "../client/run.js";
-import { simOptions } from "./options.js";
-import { drain, loadPlanted, SIM } from "./simulator.js";
+import { messageOf } from "../../src/base/errors.ts";
+import { badArgument, EXIT } from "../../src/terminal/errors.ts";
+import type { Flags } from "../../src/terminal/flags.ts";
+import * as real from "../client/run.ts";
+import { simOptions } from "./options.ts";
+import { drain, loadPlanted, SIM } from "./simulator.ts";
 
 const FLAGS = ["seed", "seeds", "trace", "mutant"];
 

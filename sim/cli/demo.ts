@@ -1,7 +1,7 @@
 /** `npm run sim -- --demo`: the same schedule under the unsafe rule, which is a planted bug, and under the real one. */
-import { EXIT } from "../../src/terminal/errors.js";
-import type { DemoName, QuorumRule } from "./options.js";
-import { drain, loadSimulator } from "./simulator.js";
+import { EXIT } from "../../src/terminal/errors.ts";
+import type { DemoName, QuorumRule } from "./options.ts";
+import { drain, loadSimulator } from "./simulator.ts";
 
 /** The planted bug that is the unsafe rule. */
 const LIVE_RULE = "live-quorum";

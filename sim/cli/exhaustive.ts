@@ -1,10 +1,10 @@
 /** `npm run sim -- --exhaustive`: runs every schedule of one family, or of all, at their full bounds. */
 
-import { nearest } from "../../src/base/suggest.js";
-import { badArgument, EXIT } from "../../src/terminal/errors.js";
-import { type Flags, textFlag } from "../../src/terminal/flags.js";
-import * as real from "../exhaustive/families.js";
-import { loadPlanted, SIM } from "./simulator.js";
+import { nearest } from "../../src/base/suggest.ts";
+import { badArgument, EXIT } from "../../src/terminal/errors.ts";
+import { type Flags, textFlag } from "../../src/terminal/flags.ts";
+import * as real from "../exhaustive/families.ts";
+import { loadPlanted, SIM } from "./simulator.ts";
 
 /** Prints each family as it ends, and stops at the first schedule that fails. Resolves to the exit status. */
 export async function runExhaustive(flags: Flags): Promise<number> {

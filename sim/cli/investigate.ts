@@ -2,16 +2,16 @@
  * Investigates a violation: shrinks the scenario, runs it with a narrator, and reports it. The run is repeated first, to detect a simulator
  * that is not deterministic.
  */
-import type { Failure } from "../cluster/monitor.js";
-import type { Narrator, NarratorOptions } from "../narrate/narrator.js";
-import type { Observer } from "../observer.js";
-import type { RunResult } from "../run.js";
-import type { Scenario } from "../scenario/scenario.js";
-import { shrink } from "../shrink/shrink.js";
-import type { ShrinkMode } from "./options.js";
-import { writeReplay } from "./replay-file.js";
-import { type Report, renderReport } from "./report.js";
-import { drain, type Simulator } from "./simulator.js";
+import type { Failure } from "../cluster/monitor.ts";
+import type { Narrator, NarratorOptions } from "../narrate/narrator.ts";
+import type { Observer } from "../observer.ts";
+import type { RunResult } from "../run.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { shrink } from "../shrink/shrink.ts";
+import type { ShrinkMode } from "./options.ts";
+import { writeReplay } from "./replay-file.ts";
+import { type Report, renderReport } from "./report.ts";
+import { drain, type Simulator } from "./simulator.ts";
 
 /** The default time limit for shrinking. */
 const SHRINK_SECONDS = 60;

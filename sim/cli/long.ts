@@ -1,9 +1,9 @@
 /** `npm run sim -- --long`: quiet seeds that last for days. */
-import { badArgument, EXIT } from "../../src/terminal/errors.js";
-import type { Flags } from "../../src/terminal/flags.js";
-import * as real from "../long/run.js";
-import { simOptions } from "./options.js";
-import { drain, loadPlanted, SIM } from "./simulator.js";
+import { badArgument, EXIT } from "../../src/terminal/errors.ts";
+import type { Flags } from "../../src/terminal/flags.ts";
+import * as real from "../long/run.ts";
+import { simOptions } from "./options.ts";
+import { drain, loadPlanted, SIM } from "./simulator.ts";
 
 const FLAGS = ["seed", "seeds", "days", "servers", "mutant"];
 const DAYS_DEFAULT = 12;

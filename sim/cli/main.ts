@@ -3,13 +3,13 @@
  * The product must never import it.
  */
 import { Command } from "commander";
-import { CliError, EXIT, renderError } from "../../src/terminal/errors.js";
-import { runClient } from "./client.js";
-import { runExhaustive } from "./exhaustive.js";
-import { runLong } from "./long.js";
-import { runSim } from "./run.js";
-import { runSearch } from "./search.js";
-import { SIM } from "./simulator.js";
+import { CliError, EXIT, renderError } from "../../src/terminal/errors.ts";
+import { runClient } from "./client.ts";
+import { runExhaustive } from "./exhaustive.ts";
+import { runLong } from "./long.ts";
+import { runSim } from "./run.ts";
+import { runSearch } from "./search.ts";
+import { SIM } from "./simulator.ts";
 
 const HELP = `
 The same seed and flags give the same run on every machine.

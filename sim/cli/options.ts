@@ -1,9 +1,9 @@
 /** Parses and checks the flags of `npm run sim`. Every error names the flag and the allowed values. It must start nothing. */
 import { resolve } from "node:path";
-import { nearest } from "../../src/base/suggest.js";
-import { badArgument } from "../../src/terminal/errors.js";
-import { type Flags, isSet, textFlag } from "../../src/terminal/flags.js";
-import { STORY_NAMES, type StoryName } from "../demos/stories.js";
+import { nearest } from "../../src/base/suggest.ts";
+import { badArgument } from "../../src/terminal/errors.ts";
+import { type Flags, isSet, textFlag } from "../../src/terminal/flags.ts";
+import { STORY_NAMES, type StoryName } from "../demos/stories.ts";
 import {
   ATTACKS,
   CLOCK_FAULTS,
@@ -14,9 +14,9 @@ import {
   NAME_FAULTS,
   NETWORK_FAULTS,
   PROCESS_FAULTS,
-} from "../scenario/faults.js";
-import { POLICY_MODES, type PolicyMode } from "../scenario/policies.js";
-import { SIM } from "./simulator.js";
+} from "../scenario/faults.ts";
+import { POLICY_MODES, type PolicyMode } from "../scenario/policies.ts";
+import { SIM } from "./simulator.ts";
 
 /** The values of --demo. */
 export const DEMOS = ["partition", "restart"] as const;

@@ -2,10 +2,10 @@
 import { accessSync, constants, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { gzipSync } from "node:zlib";
-import { PACKAGE_ROOT } from "../../src/main/package.js";
-import type { Recording } from "../narrate/recording.js";
-import { describeOmission } from "../narrate/words.js";
-import { cannotWrite } from "./trace-file.js";
+import { PACKAGE_ROOT } from "../../src/main/package.ts";
+import type { Recording } from "../narrate/recording.ts";
+import { describeOmission } from "../narrate/words.ts";
+import { cannotWrite } from "./trace-file.ts";
 
 export class PageFile {
   private readonly path: string;

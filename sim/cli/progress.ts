@@ -1,7 +1,7 @@
 /** Shows the progress of a batch: a bar on a terminal, otherwise a line every few seconds. It must never slow a run down. */
-import { formatDuration } from "../../src/base/quantities.js";
-import type { BatchTotals } from "../batch.js";
-import { FAMILIES } from "./options.js";
+import { formatDuration } from "../../src/base/quantities.ts";
+import type { BatchTotals } from "../batch.ts";
+import { FAMILIES } from "./options.ts";
 
 /** The output stream. */
 export type Screen = { readonly isTTY?: boolean; readonly columns?: number; write(text: string): unknown };

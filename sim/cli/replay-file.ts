@@ -3,9 +3,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { z } from "zod";
-import { CliError, EXIT } from "../../src/terminal/errors.js";
-import { FAULT_KINDS, type FaultKind } from "../scenario/faults.js";
-import { NEXT_LEVEL, OLD_LEVELS, RISE_MOMENTS, RUNBOOKS, type Scenario, STRIKE_KINDS, THIS_LEVEL } from "../scenario/scenario.js";
+import { CliError, EXIT } from "../../src/terminal/errors.ts";
+import { FAULT_KINDS, type FaultKind } from "../scenario/faults.ts";
+import { NEXT_LEVEL, OLD_LEVELS, RISE_MOMENTS, RUNBOOKS, type Scenario, STRIKE_KINDS, THIS_LEVEL } from "../scenario/scenario.ts";
 
 /** The contents of a replay file: the scenario, the broken invariant, and the planted bug if there was one. */
 export type Replayed = { readonly scenario: Scenario; readonly invariant: string | null; readonly mutant: string | null };

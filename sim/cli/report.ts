@@ -1,13 +1,13 @@
 /** Formats a violation: the invariant, the run, its faults, the last messages, and the command that replays it. Pure. */
-import { formatDuration } from "../../src/base/quantities.js";
-import type { Failure } from "../cluster/monitor.js";
-import type { Heading } from "../narrate/recording.js";
-import { describeScheduled, describeSlowness, describeTime, nameInvariant, nameServer, nameServers } from "../narrate/words.js";
-import { modeOf, policiesOf } from "../scenario/policies.js";
-import { range } from "../scenario/random.js";
-import type { OldLog, Scenario } from "../scenario/scenario.js";
-import type { SimOptions } from "./options.js";
-import { SIM } from "./simulator.js";
+import { formatDuration } from "../../src/base/quantities.ts";
+import type { Failure } from "../cluster/monitor.ts";
+import type { Heading } from "../narrate/recording.ts";
+import { describeScheduled, describeSlowness, describeTime, nameInvariant, nameServer, nameServers } from "../narrate/words.ts";
+import { modeOf, policiesOf } from "../scenario/policies.ts";
+import { range } from "../scenario/random.ts";
+import type { OldLog, Scenario } from "../scenario/scenario.ts";
+import type { SimOptions } from "./options.ts";
+import { SIM } from "./simulator.ts";
 
 /** Faults of a schedule that are listed. */
 const FAULTS_LISTED = 40;

@@ -1,32 +1,32 @@
 /** Runs a batch, a replay, a story or a demonstration for `npm run sim`, prints the results and chooses the exit status. */
 
-import { EXIT } from "../../src/terminal/errors.js";
-import type { Flags } from "../../src/terminal/flags.js";
-import { type BatchTotals, newTotals } from "../batch.js";
-import { recordStory } from "../demos/stories.js";
-import { Recorder } from "../narrate/recorder.js";
-import { nameInvariant } from "../narrate/words.js";
-import type { Observer } from "../observer.js";
-import type { RunResult } from "../run.js";
-import type { DrawOptions } from "../scenario/draw.js";
-import { modeOf } from "../scenario/policies.js";
-import type { Scenario } from "../scenario/scenario.js";
-import { investigate, narrate } from "./investigate.js";
-import { type SimOptions, simOptions } from "./options.js";
-import { PageFile } from "./page-file.js";
-import { makeProgress } from "./progress.js";
-import { readReplay } from "./replay-file.js";
-import { describeServers, headingOf, renderReport, replayCommand, seedCommand } from "./report.js";
-import { describeRevision } from "./revision.js";
-import { drain, loadSimulator, SIM, type Simulator } from "./simulator.js";
-import { summarize } from "./summary.js";
-import { TraceFile } from "./trace-file.js";
+import { EXIT } from "../../src/terminal/errors.ts";
+import type { Flags } from "../../src/terminal/flags.ts";
+import { type BatchTotals, newTotals } from "../batch.ts";
+import { recordStory } from "../demos/stories.ts";
+import { Recorder } from "../narrate/recorder.ts";
+import { nameInvariant } from "../narrate/words.ts";
+import type { Observer } from "../observer.ts";
+import type { RunResult } from "../run.ts";
+import type { DrawOptions } from "../scenario/draw.ts";
+import { modeOf } from "../scenario/policies.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { investigate, narrate } from "./investigate.ts";
+import { type SimOptions, simOptions } from "./options.ts";
+import { PageFile } from "./page-file.ts";
+import { makeProgress } from "./progress.ts";
+import { readReplay } from "./replay-file.ts";
+import { describeServers, headingOf, renderReport, replayCommand, seedCommand } from "./report.ts";
+import { describeRevision } from "./revision.ts";
+import { drain, loadSimulator, SIM, type Simulator } from "./simulator.ts";
+import { summarize } from "./summary.ts";
+import { TraceFile } from "./trace-file.ts";
 
 /** Runs what the flags ask for; resolves to the exit status. */
 export async function runSim(flags: Flags): Promise<number> {
   const options = simOptions(flags);
   if (options.demo !== null) {
-    const { tellDemo } = await import("./demo.js");
+    const { tellDemo } = await import("./demo.ts");
     return tellDemo(options.demo, options.quorum, (line) => process.stdout.write(`${line}\n`));
   }
   const file = options.html === null ? null : new PageFile(options.html);

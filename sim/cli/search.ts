@@ -1,9 +1,9 @@
 /** `npm run sim -- --search`: searches seed after seed, and prints the first schedule that does harm as a transcript. */
-import { badArgument, EXIT } from "../../src/terminal/errors.js";
-import type { Flags } from "../../src/terminal/flags.js";
-import * as real from "../search/search.js";
-import { simOptions } from "./options.js";
-import { loadPlanted, SIM } from "./simulator.js";
+import { badArgument, EXIT } from "../../src/terminal/errors.ts";
+import type { Flags } from "../../src/terminal/flags.ts";
+import * as real from "../search/search.ts";
+import { simOptions } from "./options.ts";
+import { loadPlanted, SIM } from "./simulator.ts";
 
 /** The flags that decide what a seed does. */
 const SETUP_FLAGS = ["servers", "policy", "mutant"];

@@ -3,10 +3,10 @@
  * the copy when it is asked for.
  */
 import { pathToFileURL } from "node:url";
-import { nearest } from "../../src/base/suggest.js";
-import { PACKAGE_ROOT } from "../../src/main/package.js";
-import { badArgument } from "../../src/terminal/errors.js";
-import * as real from "../simulator.js";
+import { nearest } from "../../src/base/suggest.ts";
+import { PACKAGE_ROOT } from "../../src/main/package.ts";
+import { badArgument } from "../../src/terminal/errors.ts";
+import * as real from "../simulator.ts";
 
 /** The module sim/simulator.ts, with or without a planted bug. */
 export type Simulator = typeof real;

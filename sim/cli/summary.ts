@@ -1,10 +1,10 @@
 /** Formats what a batch of seeds covered, and says whether that was enough. Pure. */
-import { width } from "../../src/terminal/output/table.js";
-import type { BatchTotals } from "../batch.js";
-import { COVERAGE_SEEDS_MIN, missingCoverage, overusedExcuses } from "../checkers/coverage.js";
-import { nameInvariant } from "../narrate/words.js";
-import { FAMILIES, type SimOptions } from "./options.js";
-import { describeSpeed, faultsOf } from "./progress.js";
+import { width } from "../../src/terminal/output/table.ts";
+import type { BatchTotals } from "../batch.ts";
+import { COVERAGE_SEEDS_MIN, missingCoverage, overusedExcuses } from "../checkers/coverage.ts";
+import { nameInvariant } from "../narrate/words.ts";
+import { FAMILIES, type SimOptions } from "./options.ts";
+import { describeSpeed, faultsOf } from "./progress.ts";
 
 const COLUMNS = 3;
 const GAP = 4;

@@ -1,6 +1,6 @@
 /** The file of --trace: every line of every run. It must never keep lines in memory, so it writes as they come. */
 import { closeSync, openSync, writeSync } from "node:fs";
-import { CliError, EXIT } from "../../src/terminal/errors.js";
+import { CliError, EXIT } from "../../src/terminal/errors.ts";
 
 /** Bytes that are gathered before they are written. */
 const BLOCK_CHARS = 1 << 16;

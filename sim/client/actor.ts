@@ -1,18 +1,18 @@
 /** One real client in its process, and what its programs need: time, chance, and a way to complain. */
-import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import { type Client, type ClientEvent, connect, type RequestOptions, type Store } from "../../src/client/index.js";
-import type { Channel, ChannelEvents, ConnectOptions } from "../../src/grpc/channel.js";
-import { pick } from "../scenario/random.js";
-import { type ClientPlan, WORK_END_MS } from "./plan.js";
-import type { ClientPromise } from "./promises.js";
-import { counted, countOptions } from "./usage.js";
-import { Weather } from "./weather.js";
-import { channelOver } from "./world/channel.js";
-import { type History, ROOT } from "./world/history.js";
-import { FIRST_PORT, PROXY } from "./world/network.js";
-import { PASSWORD } from "./world/operator.js";
-import { ClientProcess } from "./world/process.js";
-import type { Stage } from "./world/stage.js";
+import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
+import { type Client, type ClientEvent, connect, type RequestOptions, type Store } from "../../src/client/index.ts";
+import type { Channel, ChannelEvents, ConnectOptions } from "../../src/grpc/channel.ts";
+import { pick } from "../scenario/random.ts";
+import { type ClientPlan, WORK_END_MS } from "./plan.ts";
+import type { ClientPromise } from "./promises.ts";
+import { counted, countOptions } from "./usage.ts";
+import { Weather } from "./weather.ts";
+import { channelOver } from "./world/channel.ts";
+import { type History, ROOT } from "./world/history.ts";
+import { FIRST_PORT, PROXY } from "./world/network.ts";
+import { PASSWORD } from "./world/operator.ts";
+import { ClientProcess } from "./world/process.ts";
+import type { Stage } from "./world/stage.ts";
 
 /** Whatever must happen in the end has happened this long after the last trouble. */
 const EVENTUALLY_MS = 45_000;

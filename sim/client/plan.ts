@@ -1,7 +1,7 @@
 /** What a seed of the client draws before it runs: the servers, the clients and the troubles. Times are milliseconds of true time. */
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import type { ConnectOptions } from "../../src/client/index.js";
-import { pick, range, shuffled } from "../scenario/random.js";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import type { ConnectOptions } from "../../src/client/index.ts";
+import { pick, range, shuffled } from "../scenario/random.ts";
 
 export const SERVERS = 3;
 /** Programs begin no new work after this time. */

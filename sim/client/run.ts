@@ -1,16 +1,16 @@
 /** One seed: real clients run programs against simulated servers, amid troubles. Only one may run at a time. */
-import { runtime, useRuntime } from "../../src/client/runtime.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import type { Tally } from "../engine/tally.js";
-import { RUNBOOK, restoreAll, saveSnapshot } from "../operator/runbooks.js";
-import { Actor } from "./actor.js";
-import { WORK_END_MS } from "./plan.js";
-import { judgeMoves } from "./programs/job-moves.js";
-import { begin, close, idle } from "./programs/life.js";
-import { outlastRewind } from "./programs/maps.js";
-import { drainQueue } from "./programs/workers.js";
-import { cause, setUp } from "./world/operator.js";
-import { Stage } from "./world/stage.js";
+import { runtime, useRuntime } from "../../src/client/runtime.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import type { Tally } from "../engine/tally.ts";
+import { RUNBOOK, restoreAll, saveSnapshot } from "../operator/runbooks.ts";
+import { Actor } from "./actor.ts";
+import { WORK_END_MS } from "./plan.ts";
+import { judgeMoves } from "./programs/job-moves.ts";
+import { begin, close, idle } from "./programs/life.ts";
+import { outlastRewind } from "./programs/maps.ts";
+import { drainQueue } from "./programs/workers.ts";
+import { cause, setUp } from "./world/operator.ts";
+import { Stage } from "./world/stage.ts";
 
 export type ClientRun = {
   /** By promise, or by the invariant of a server. Empty for a clean run. */

@@ -3,13 +3,13 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { Tally } from "../engine/tally.js";
-import { range } from "../scenario/random.js";
-import { drain } from "../testing/drain.js";
-import { REPOSITORY } from "../testing/planter.js";
-import { TROUBLES } from "./plan.js";
-import { PROMISES } from "./promises.js";
-import { runClientSeed } from "./run.js";
+import { Tally } from "../engine/tally.ts";
+import { range } from "../scenario/random.ts";
+import { drain } from "../testing/drain.ts";
+import { REPOSITORY } from "../testing/planter.ts";
+import { TROUBLES } from "./plan.ts";
+import { PROMISES } from "./promises.ts";
+import { runClientSeed } from "./run.ts";
 
 /** A token that ends during a hurried write or at a frozen stream, a grant that is outrun, and a look at a resuming map. Few seeds draw these. */
 const RARE = [110_301, 111_503, 110_346, 993_785_770];

@@ -1,5 +1,5 @@
 /** Counts the methods and options that programs use, so that a batch can show that it has left out none of the public API. */
-import type { Tally } from "../engine/tally.js";
+import type { Tally } from "../engine/tally.ts";
 
 const targets = new WeakMap<object, object>();
 

@@ -1,6 +1,6 @@
 /** What one client may expect, judged by the troubles of its seed. It must never ask the client or a server for an excuse. */
-import { type ClientPlan, isAmong, type Trouble } from "./plan.js";
-import type { Stage } from "./world/stage.js";
+import { type ClientPlan, isAmong, type Trouble } from "./plan.ts";
+import type { Stage } from "./world/stage.ts";
 
 /** Servers have restarted and reconnected this long after a trouble, and delayed bytes have arrived. */
 export const AFTERMATH_MS = 3500;

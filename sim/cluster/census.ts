@@ -3,12 +3,12 @@
  * form a quorum of every configuration that may count (PROTOCOL §4.5).
  */
 
-import type { Configuration } from "../../src/paxos/terms/configuration.js";
-import { type Address, type ReplicaId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
-import { isQuorumOf } from "../../src/paxos/testing/invariants/configuration.js";
-import type { ProtocolChecker } from "../checkers/paxos/protocol.js";
-import { OLDEST_LEVEL, type Policy } from "../scenario/scenario.js";
-import type { Machine } from "./machine.js";
+import type { Configuration } from "../../src/paxos/terms/configuration.ts";
+import { type Address, type ReplicaId, UNASSIGNED } from "../../src/paxos/terms/ids.ts";
+import { isQuorumOf } from "../../src/paxos/testing/invariants/configuration.ts";
+import type { ProtocolChecker } from "../checkers/paxos/protocol.ts";
+import { OLDEST_LEVEL, type Policy } from "../scenario/scenario.ts";
+import type { Machine } from "./machine.ts";
 
 /** Answers from the protocol checker's history, never from a server's view. */
 export class Census {

@@ -2,12 +2,12 @@
 /** Tests membership changes in whole runs: adding, removing and rejoining, losing servers one by one, and the limit on lost disks. */
 import { equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { runScenario } from "../run.js";
-import { drawScenario } from "../scenario/draw.js";
-import type { Fault } from "../scenario/faults.js";
-import type { Scenario } from "../scenario/scenario.js";
-import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "../shrink/simpler.js";
-import { drain } from "../testing/drain.js";
+import { runScenario } from "../run.ts";
+import { drawScenario } from "../scenario/draw.ts";
+import type { Fault } from "../scenario/faults.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "../shrink/simpler.ts";
+import { drain } from "../testing/drain.ts";
 
 function scenarioWith(faults: readonly Fault[], changes: Partial<Scenario> = {}): Scenario {
   const base = drawScenario(1, { servers: 3, minutes: 0.25, faults: [] });

@@ -2,17 +2,17 @@
  * Simulates operators who add, promote, remove and replace members. They ask running servers, as `synod member` does, and the answers are
  * checked.
  */
-import { unreachable } from "../../src/base/assert.js";
-import type { ChangeOutcome } from "../../src/core/server/requests/changes.js";
-import { type ReplicaId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
-import type { MembershipChange } from "../../src/paxos/terms/message.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import { Violation } from "../observer.js";
-import type { MemberFault, Victim } from "../scenario/faults.js";
-import { isWhole, LEFT_DEAD, NOT_THERE } from "./census.js";
-import type { Cluster } from "./cluster.js";
-import type { Machine } from "./machine.js";
-import { OneByOne } from "./one-by-one.js";
+import { unreachable } from "../../src/base/assert.ts";
+import type { ChangeOutcome } from "../../src/core/server/requests/changes.ts";
+import { type ReplicaId, UNASSIGNED } from "../../src/paxos/terms/ids.ts";
+import type { MembershipChange } from "../../src/paxos/terms/message.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import { Violation } from "../observer.ts";
+import type { MemberFault, Victim } from "../scenario/faults.ts";
+import { isWhole, LEFT_DEAD, NOT_THERE } from "./census.ts";
+import type { Cluster } from "./cluster.ts";
+import type { Machine } from "./machine.ts";
+import { OneByOne } from "./one-by-one.ts";
 
 type End = () => void;
 const NOTHING: End = () => {};

@@ -2,28 +2,28 @@
  * A simulated cluster: machines, their network and the observers, without faults or clients. Each part has its own random stream, so that a
  * change to one part does not disturb the others.
  */
-import { present } from "../../src/base/assert.js";
-import { nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import { type Caller, NOBODY, OPERATOR } from "../../src/core/kv/auth/model.js";
-import { SESSION_LIMITS } from "../../src/core/kv/sessions/session-table.js";
-import type { Server } from "../../src/core/server/server.js";
-import { LIMITS, type ServerConfig } from "../../src/core/server/terms/config.js";
-import { isActiveCoordinator } from "../../src/paxos/replica.js";
-import type { Address } from "../../src/paxos/terms/ids.js";
-import type { History } from "../../src/paxos/testing/invariants/cluster.js";
-import { OfOneLineage } from "../checkers/of-one-lineage.js";
-import { ProtocolChecker } from "../checkers/paxos/protocol.js";
-import { SimDisk } from "../disk/sim-disk.js";
-import type { Engine } from "../engine/engine.js";
-import type { Tally } from "../engine/tally.js";
-import { SimNetwork } from "../network/sim-network.js";
-import { type Observer, Violation } from "../observer.js";
-import { serverAddresses } from "../scenario/addresses.js";
-import { policiesOf } from "../scenario/policies.js";
-import type { Scenario } from "../scenario/scenario.js";
-import { Census, NOT_THERE } from "./census.js";
-import { Machine } from "./machine.js";
-import { Monitor } from "./monitor.js";
+import { present } from "../../src/base/assert.ts";
+import { nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
+import { type Caller, NOBODY, OPERATOR } from "../../src/core/kv/auth/model.ts";
+import { SESSION_LIMITS } from "../../src/core/kv/sessions/session-table.ts";
+import type { Server } from "../../src/core/server/server.ts";
+import { LIMITS, type ServerConfig } from "../../src/core/server/terms/config.ts";
+import { isActiveCoordinator } from "../../src/paxos/replica.ts";
+import type { Address } from "../../src/paxos/terms/ids.ts";
+import type { History } from "../../src/paxos/testing/invariants/cluster.ts";
+import { OfOneLineage } from "../checkers/of-one-lineage.ts";
+import { ProtocolChecker } from "../checkers/paxos/protocol.ts";
+import { SimDisk } from "../disk/sim-disk.ts";
+import type { Engine } from "../engine/engine.ts";
+import type { Tally } from "../engine/tally.ts";
+import { SimNetwork } from "../network/sim-network.ts";
+import { type Observer, Violation } from "../observer.ts";
+import { serverAddresses } from "../scenario/addresses.ts";
+import { policiesOf } from "../scenario/policies.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { Census, NOT_THERE } from "./census.ts";
+import { Machine } from "./machine.ts";
+import { Monitor } from "./monitor.ts";
 
 /** Segments kept for lagging peers. Few, because a start may copy them, which takes the slowest disks half a second each. */
 export const SEGMENTS_KEPT = 8;

@@ -2,16 +2,16 @@
  * The goals of the healing: which servers must become healthy, and when the membership is final. Returned servers must be members and vote,
  * and under `shrinking` lost servers must not vote.
  */
-import { BLOCK_BYTES } from "../../src/core/storage/limits.js";
-import type { Configuration } from "../../src/paxos/terms/configuration.js";
-import type { ReplicaId } from "../../src/paxos/terms/ids.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import type { Scenario } from "../scenario/scenario.js";
-import { stepMs } from "../scenario/slowness.js";
-import type { Clients } from "../workload/clients.js";
-import { isWhole } from "./census.js";
-import { type Cluster, SEGMENTS_KEPT } from "./cluster.js";
-import type { Machine } from "./machine.js";
+import { BLOCK_BYTES } from "../../src/core/storage/limits.ts";
+import type { Configuration } from "../../src/paxos/terms/configuration.ts";
+import type { ReplicaId } from "../../src/paxos/terms/ids.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { stepMs } from "../scenario/slowness.ts";
+import type { Clients } from "../workload/clients.ts";
+import { isWhole } from "./census.ts";
+import { type Cluster, SEGMENTS_KEPT } from "./cluster.ts";
+import type { Machine } from "./machine.ts";
 
 /** A run that is being healed. `left` lists the servers that stay dead or useless. */
 export type HealingContext = {

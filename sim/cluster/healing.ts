@@ -2,19 +2,19 @@
  * Ends the faults, leaves some servers behind, and checks liveness (after TigerBeetle's liveness mode). Within a time limit
  * the core must have a coordinator, take a write through each server, and agree on one state.
  */
-import type { Hash64 } from "../../src/base/hash64.js";
-import type { Prng } from "../../src/base/prng.js";
-import type { ReplicaState } from "../../src/paxos/replica.js";
-import { hasIdentity, isFounded } from "../../src/paxos/safety/peers.js";
-import type { Address } from "../../src/paxos/terms/ids.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import { nameServers } from "../narrate/words.js";
-import { Violation } from "../observer.js";
-import type { Fault } from "../scenario/faults.js";
-import { type Scenario, THIS_LEVEL } from "../scenario/scenario.js";
-import type { Clients } from "../workload/clients.js";
-import { LEFT_DEAD } from "./census.js";
-import type { Cluster } from "./cluster.js";
+import type { Hash64 } from "../../src/base/hash64.ts";
+import type { Prng } from "../../src/base/prng.ts";
+import type { ReplicaState } from "../../src/paxos/replica.ts";
+import { hasIdentity, isFounded } from "../../src/paxos/safety/peers.ts";
+import type { Address } from "../../src/paxos/terms/ids.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import { nameServers } from "../narrate/words.ts";
+import { Violation } from "../observer.ts";
+import type { Fault } from "../scenario/faults.ts";
+import { type Scenario, THIS_LEVEL } from "../scenario/scenario.ts";
+import type { Clients } from "../workload/clients.ts";
+import { LEFT_DEAD } from "./census.ts";
+import type { Cluster } from "./cluster.ts";
 import {
   coreOf,
   electionsOf,
@@ -28,14 +28,14 @@ import {
   slowMs,
   startAll,
   watchChanges,
-} from "./healing-goals.js";
-import type { Machine } from "./machine.js";
-import type { Nemesis } from "./nemesis.js";
-import type { OldLogRun } from "./old-log.js";
-import { demandPreferred } from "./preference.js";
-import { demandAnyMajority, demandPace } from "./service.js";
-import { chooseLeft, leaveBehind } from "./survivors.js";
-import type { RollingUpgrade } from "./upgrade.js";
+} from "./healing-goals.ts";
+import type { Machine } from "./machine.ts";
+import type { Nemesis } from "./nemesis.ts";
+import type { OldLogRun } from "./old-log.ts";
+import { demandPreferred } from "./preference.ts";
+import { demandAnyMajority, demandPace } from "./service.ts";
+import { chooseLeft, leaveBehind } from "./survivors.ts";
+import type { RollingUpgrade } from "./upgrade.ts";
 
 /** In election waits: the time for a healthy cluster to settle, and the time for which it must then keep its coordinator. */
 const REST_WAITS = 1;

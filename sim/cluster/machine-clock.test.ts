@@ -1,11 +1,11 @@
 /** The clocks of a machine: rates, jumps and suspensions, also when they overlap; the monotonic one never goes back. With a seeded walk. */
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { nextInt, seedPrng } from "../../src/base/prng.js";
-import { Engine } from "../engine/engine.js";
-import { Host } from "../engine/host.js";
-import { drain } from "../testing/drain.js";
-import { MachineClock } from "./machine-clock.js";
+import { nextInt, seedPrng } from "../../src/base/prng.ts";
+import { Engine } from "../engine/engine.ts";
+import { Host } from "../engine/host.ts";
+import { drain } from "../testing/drain.ts";
+import { MachineClock } from "./machine-clock.ts";
 
 test("a fast clock is fast, a suspended one stands still, the wall clock jumps alone", async () => {
   const engine = new Engine(drain);

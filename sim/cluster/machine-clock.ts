@@ -2,10 +2,10 @@
  * The two clocks of one machine, as its processes read them: a monotonic one that may run too fast or too slow and stands still
  * while the machine is suspended, and a wall clock that may jump. They outlive processes; timers belong to one process each.
  */
-import type { Clock } from "../../src/core/ports/clock.js";
-import type { Engine } from "../engine/engine.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import type { Host } from "../engine/host.js";
+import type { Clock } from "../../src/core/ports/clock.ts";
+import type { Engine } from "../engine/engine.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import type { Host } from "../engine/host.ts";
 
 const MILLION = 1_000_000;
 /** A date in 2023, so that no jump leads to a time before 1970. */

@@ -2,14 +2,14 @@
  * Passes events to the observers and keeps the first violation, which ends the run. An observer's exception must never reach the code under
  * test, which would take it for its own failure.
  */
-import { AssertionFailure } from "../../src/base/assert.js";
-import type { Effect, Event } from "../../src/paxos/terms/effect.js";
-import type { Address } from "../../src/paxos/terms/ids.js";
-import type { Header, Message } from "../../src/paxos/terms/message.js";
-import type { WalRecord } from "../../src/paxos/terms/record.js";
-import { InvariantViolation } from "../../src/paxos/testing/invariants/cluster.js";
-import type { Engine } from "../engine/engine.js";
-import { type Observer, Violation } from "../observer.js";
+import { AssertionFailure } from "../../src/base/assert.ts";
+import type { Effect, Event } from "../../src/paxos/terms/effect.ts";
+import type { Address } from "../../src/paxos/terms/ids.ts";
+import type { Header, Message } from "../../src/paxos/terms/message.ts";
+import type { WalRecord } from "../../src/paxos/terms/record.ts";
+import { InvariantViolation } from "../../src/paxos/testing/invariants/cluster.ts";
+import type { Engine } from "../engine/engine.ts";
+import { type Observer, Violation } from "../observer.ts";
 
 /** A violation as a plain value. */
 export type Failure = { readonly invariant: string; readonly message: string /** Microseconds of true time. */; readonly at: number };

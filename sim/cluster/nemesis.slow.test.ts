@@ -2,10 +2,10 @@
 /** Tests how long processes stay down. A planned crash that never came has no effect, and a process that ended by itself is restarted. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { runScenario } from "../run.js";
-import { drawScenario } from "../scenario/draw.js";
-import type { Fault } from "../scenario/faults.js";
-import { drain } from "../testing/drain.js";
+import { runScenario } from "../run.ts";
+import { drawScenario } from "../scenario/draw.ts";
+import type { Fault } from "../scenario/faults.ts";
+import { drain } from "../testing/drain.ts";
 
 type SyncedState = { readonly ms: number; readonly what: string };
 

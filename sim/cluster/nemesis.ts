@@ -1,6 +1,6 @@
 /** Injects the faults of a scenario, and ends each when its window closes. It must draw nothing: the scenario says what happens. */
-import { unreachable } from "../../src/base/assert.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
+import { unreachable } from "../../src/base/assert.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
 import {
   type ClockFault,
   type DiskFault,
@@ -10,11 +10,11 @@ import {
   isMemberFault,
   isNetworkFault,
   type ProcessFault,
-} from "../scenario/faults.js";
-import type { Scenario } from "../scenario/scenario.js";
-import { Churn } from "./churn.js";
-import type { Cluster } from "./cluster.js";
-import { CRASHED, type Machine } from "./machine.js";
+} from "../scenario/faults.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { Churn } from "./churn.ts";
+import type { Cluster } from "./cluster.ts";
+import { CRASHED, type Machine } from "./machine.ts";
 
 /** A process that ended by itself is restarted after this time, as a supervisor would do. */
 const SUPERVISED_MS = 1000;

@@ -4,10 +4,10 @@
  */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { present } from "../../src/base/assert.js";
-import { SLOW } from "../../src/base/testing/run-settings.js";
-import type { Policy } from "../scenario/scenario.js";
-import { TestCluster } from "../testing/test-cluster.js";
+import { present } from "../../src/base/assert.ts";
+import { SLOW } from "../../src/base/testing/run-settings.ts";
+import type { Policy } from "../scenario/scenario.ts";
+import { TestCluster } from "../testing/test-cluster.ts";
 
 /** Whether the old coordinator acknowledges a write, and whether the side with the copy does. */
 async function sidesThatWrite(quorum: Policy) {

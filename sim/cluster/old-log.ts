@@ -3,15 +3,15 @@
  * are today's program with a lower `levelServing`, so they share its messages, and differ in their levels and formats.
  */
 
-import type { Effect } from "../../src/paxos/terms/effect.js";
-import { RiseChecker, riseMomentsOf } from "../checkers/rise.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import type { Observer } from "../observer.js";
-import type { Fault } from "../scenario/faults.js";
-import { type OldLog, type Strike, THIS_LEVEL } from "../scenario/scenario.js";
-import type { Cluster } from "./cluster.js";
-import type { Machine, StandIn } from "./machine.js";
-import type { Nemesis } from "./nemesis.js";
+import type { Effect } from "../../src/paxos/terms/effect.ts";
+import { RiseChecker, riseMomentsOf } from "../checkers/rise.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import type { Observer } from "../observer.ts";
+import type { Fault } from "../scenario/faults.ts";
+import { type OldLog, type Strike, THIS_LEVEL } from "../scenario/scenario.ts";
+import type { Cluster } from "./cluster.ts";
+import type { Machine, StandIn } from "./machine.ts";
+import type { Nemesis } from "./nemesis.ts";
 
 /** A planned crash is given up after this time. */
 const AIM_MS = 5000;

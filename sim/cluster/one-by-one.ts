@@ -3,11 +3,11 @@
  * (PROTOCOL §4.5). Under `majority` no change comes, so each is taken once the one before has long been dead. A clean
  * stop under `shrinking` waits for no change: the next follows as soon as the server has exited (PROTOCOL §2.5).
  */
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import { Violation } from "../observer.js";
-import type { OneByOneFault } from "../scenario/faults.js";
-import type { Cluster } from "./cluster.js";
-import type { Machine } from "./machine.js";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import { Violation } from "../observer.ts";
+import type { OneByOneFault } from "../scenario/faults.ts";
+import type { Cluster } from "./cluster.ts";
+import type { Machine } from "./machine.ts";
 
 const CHECK_MS = 100;
 /** Under `majority`, the time between two deaths. In it the impatient autopilot of these schedules would take a vote twice. */

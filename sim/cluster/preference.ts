@@ -3,13 +3,13 @@
  * takes to be fit.
  */
 
-import type { Effect, Event } from "../../src/paxos/terms/effect.js";
-import type { Operation } from "../../src/tools/common/linearizability/operation.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import { type Observer, Violation } from "../observer.js";
-import { serverAddresses } from "../scenario/addresses.js";
-import type { Scenario, Sickness } from "../scenario/scenario.js";
-import { coreOf, type HealingContext, healingMs, slowMs } from "./healing-goals.js";
+import type { Effect, Event } from "../../src/paxos/terms/effect.ts";
+import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import { type Observer, Violation } from "../observer.ts";
+import { serverAddresses } from "../scenario/addresses.ts";
+import type { Scenario, Sickness } from "../scenario/scenario.ts";
+import { coreOf, type HealingContext, healingMs, slowMs } from "./healing-goals.ts";
 
 /** The longest wait for a move, which may be needed once for each higher priority, and the time for which a stalled disk is remembered. */
 const MOVE_MS_MAX = 330_000;

@@ -2,17 +2,17 @@
  * Availability as a user states it, seen only through clients' answers. Under `majority` any majority of the machines serves, whatever
  * became of the others. A slow cluster serves at the pace of its slowness.
  */
-import type { Prng } from "../../src/base/prng.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import { nameServers } from "../narrate/words.js";
-import { Violation } from "../observer.js";
-import { pick, shuffled } from "../scenario/random.js";
-import type { Scenario } from "../scenario/scenario.js";
-import { stepMs } from "../scenario/slowness.js";
-import { LEFT_DEAD } from "./census.js";
-import { coreOf, electionsOf, type HealingContext, healingMs, isOutvoted } from "./healing-goals.js";
-import type { Machine } from "./machine.js";
-import { applyFate } from "./survivors.js";
+import type { Prng } from "../../src/base/prng.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import { nameServers } from "../narrate/words.ts";
+import { Violation } from "../observer.ts";
+import { pick, shuffled } from "../scenario/random.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { stepMs } from "../scenario/slowness.ts";
+import { LEFT_DEAD } from "./census.ts";
+import { coreOf, electionsOf, type HealingContext, healingMs, isOutvoted } from "./healing-goals.ts";
+import type { Machine } from "./machine.ts";
+import { applyFate } from "./survivors.ts";
 
 /** A write and a read may take this long together, plus this many steps. With fast disks among the others, a slow one adds nothing. */
 const PACE_MS = 500;

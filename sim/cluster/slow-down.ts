@@ -1,12 +1,12 @@
 /** Makes disks, links and processes slow for the rest of a run. Unlike a fault, this is never healed. */
-import { unreachable } from "../../src/base/assert.js";
-import { nextInt, type Prng } from "../../src/base/prng.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import { describeSlowness } from "../narrate/words.js";
-import type { Link } from "../network/link.js";
-import type { Slowness } from "../scenario/scenario.js";
-import type { Cluster } from "./cluster.js";
-import type { Machine } from "./machine.js";
+import { unreachable } from "../../src/base/assert.ts";
+import { nextInt, type Prng } from "../../src/base/prng.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import { describeSlowness } from "../narrate/words.ts";
+import type { Link } from "../network/link.ts";
+import type { Slowness } from "../scenario/scenario.ts";
+import type { Cluster } from "./cluster.ts";
+import type { Machine } from "./machine.ts";
 
 /** A starved process runs for this share of the time that it is paused. */
 const RUNNING_SHARE = 0.1;

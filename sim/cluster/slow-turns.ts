@@ -1,5 +1,5 @@
-import { nextChance, type Prng } from "../../src/base/prng.js";
-import type { Clock } from "../../src/core/ports/clock.js";
+import { nextChance, type Prng } from "../../src/base/prng.ts";
+import type { Clock } from "../../src/core/ports/clock.ts";
 
 const SLOW_CHANCE = 0.2;
 

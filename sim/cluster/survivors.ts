@@ -2,12 +2,12 @@
  * Chooses the servers that the healing leaves behind. The scenario's list is drawn before the voters are known, so it is adjusted to keep
  * or to break the quorum, as intended. Servers with damaged disks are always left behind.
  */
-import type { Prng } from "../../src/base/prng.js";
-import { pick } from "../scenario/random.js";
-import type { Scenario } from "../scenario/scenario.js";
-import { isWhole, LEFT_DEAD } from "./census.js";
-import type { Cluster } from "./cluster.js";
-import type { Machine } from "./machine.js";
+import type { Prng } from "../../src/base/prng.ts";
+import { pick } from "../scenario/random.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { isWhole, LEFT_DEAD } from "./census.ts";
+import type { Cluster } from "./cluster.ts";
+import type { Machine } from "./machine.ts";
 
 const FOREVER_MS = 1e9;
 const WIDE_WINDOW = 16;

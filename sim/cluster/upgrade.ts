@@ -2,14 +2,14 @@
  * Carries out a rolling upgrade (PROTOCOL §4.10) from this build to one that knows the next level. Like a real old build, this one starts
  * on no pinned directory, and reads nothing of the new level.
  */
-import type { Address } from "../../src/paxos/terms/ids.js";
-import type { Message } from "../../src/paxos/terms/message.js";
-import { isNew, isPinned, LevelChecker, runsNewBuild } from "../checkers/levels.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import { type Observer, Violation } from "../observer.js";
-import { NEXT_LEVEL, THIS_LEVEL, type Upgrade } from "../scenario/scenario.js";
-import type { Cluster } from "./cluster.js";
-import type { Machine } from "./machine.js";
+import type { Address } from "../../src/paxos/terms/ids.ts";
+import type { Message } from "../../src/paxos/terms/message.ts";
+import { isNew, isPinned, LevelChecker, runsNewBuild } from "../checkers/levels.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import { type Observer, Violation } from "../observer.ts";
+import { NEXT_LEVEL, THIS_LEVEL, type Upgrade } from "../scenario/scenario.ts";
+import type { Cluster } from "./cluster.ts";
+import type { Machine } from "./machine.ts";
 
 /** How long the operator waits for an answer, and after the healing the time between the tries. */
 const TIMEOUT_MS = 5000;

@@ -3,16 +3,16 @@
  * change nothing.
  */
 
-import { formatBallot } from "../../src/paxos/terms/ballot.js";
-import type { Effect, Event } from "../../src/paxos/terms/effect.js";
-import type { Address } from "../../src/paxos/terms/ids.js";
-import type { WalRecord } from "../../src/paxos/terms/record.js";
-import { describeBatch } from "../../src/paxos/views/describe.js";
-import type { Input, Operation } from "../../src/tools/common/linearizability/operation.js";
-import { describeAnswer, describeInput, describeTime, NAMING, nameServer, nameServers, withNames } from "../narrate/words.js";
-import type { Observer } from "../observer.js";
-import type { Fault } from "../scenario/faults.js";
-import type { QuorumRule } from "./demo.js";
+import { formatBallot } from "../../src/paxos/terms/ballot.ts";
+import type { Effect, Event } from "../../src/paxos/terms/effect.ts";
+import type { Address } from "../../src/paxos/terms/ids.ts";
+import type { WalRecord } from "../../src/paxos/terms/record.ts";
+import { describeBatch } from "../../src/paxos/views/describe.ts";
+import type { Input, Operation } from "../../src/tools/common/linearizability/operation.ts";
+import { describeAnswer, describeInput, describeTime, NAMING, nameServer, nameServers, withNames } from "../narrate/words.ts";
+import type { Observer } from "../observer.ts";
+import type { Fault } from "../scenario/faults.ts";
+import type { QuorumRule } from "./demo.ts";
 
 const TIME_WIDTH = 8;
 const TEXT_WIDTH = 100;

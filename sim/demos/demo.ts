@@ -2,10 +2,10 @@
  * A demonstration is a hand-written schedule with requests and commentary, shown under two quorum rules. Shared commentary must be true
  * under both.
  */
-import type { Input } from "../../src/tools/common/linearizability/operation.js";
-import type { Fault } from "../scenario/faults.js";
-import type { Scenario } from "../scenario/scenario.js";
-import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "../shrink/simpler.js";
+import type { Input } from "../../src/tools/common/linearizability/operation.ts";
+import type { Fault } from "../scenario/faults.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "../shrink/simpler.ts";
 
 /** live: a majority of the servers that answer Pings (PROTOCOL §4.6). majority: a majority of the voters in the log. */
 export type QuorumRule = "live" | "majority";

@@ -6,11 +6,11 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { DEMO_LIST, runDemo } from "../simulator.js";
-import { drain } from "../testing/drain.js";
-import { plantedSimulator } from "../testing/planter.js";
-import type { Demo, QuorumRule } from "./demo.js";
-import type { DemoEnd } from "./run-demo.js";
+import { DEMO_LIST, runDemo } from "../simulator.ts";
+import { drain } from "../testing/drain.ts";
+import { plantedSimulator } from "../testing/planter.ts";
+import type { Demo, QuorumRule } from "./demo.ts";
+import type { DemoEnd } from "./run-demo.ts";
 
 const ROOT = new URL("../../../", import.meta.url);
 const FOLDER = new URL("sim/demos/testdata/", ROOT);

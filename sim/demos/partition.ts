@@ -1,5 +1,5 @@
 /** Demonstration 1 (PROTOCOL §4.6): the network splits five servers into two and three, and a client on each side writes the same key. */
-import { type Demo, demoScenario } from "./demo.js";
+import { type Demo, demoScenario } from "./demo.ts";
 
 const LEFT = [0, 1];
 const RIGHT = [2, 3, 4];

@@ -1,5 +1,5 @@
 /** Demonstration 2 (PROTOCOL §4.6): no link ever fails. Three servers hold a write and crash; the other two come back without it. */
-import { type Demo, demoScenario } from "./demo.js";
+import { type Demo, demoScenario } from "./demo.ts";
 
 /** Shown by `--demo restart`. */
 export const RESTART: Demo = {

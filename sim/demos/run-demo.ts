@@ -2,28 +2,28 @@
  * Runs and narrates a demonstration. For the unsafe quorum rule, this file runs from a copy of the program with that bug planted. Unlike
  * other runs, it continues after a violation to show the consequences.
  */
-import { unreachable } from "../../src/base/assert.js";
-import { seedPrng, splitPrng } from "../../src/base/prng.js";
-import { newFound } from "../../src/core/kv/model.js";
-import { checkHistory } from "../../src/tools/common/linearizability/check.js";
-import type { Operation } from "../../src/tools/common/linearizability/operation.js";
-import { ApiClient } from "../api/client.js";
-import { Cluster } from "../cluster/cluster.js";
-import type { Failure } from "../cluster/monitor.js";
-import { Nemesis } from "../cluster/nemesis.js";
-import { Engine, MICROS_A_MILLI } from "../engine/engine.js";
-import { Tally } from "../engine/tally.js";
-import { describeAnswer, describeTime, nameServer, withNames } from "../narrate/words.js";
-import type { Observer } from "../observer.js";
-import { serverAddresses } from "../scenario/addresses.js";
-import { attempt, operationsOf } from "../workload/attempt.js";
-import type { Request } from "../workload/kv-messages.js";
-import { partsAnswered, partsAsked } from "../workload/parts.js";
-import { labelOf, textBytes } from "../workload/texts.js";
-import type { Demo, QuorumRule, Script, Step } from "./demo.js";
-import { DemoNarrator, wrap } from "./demo-narrator.js";
-import { PARTITION } from "./partition.js";
-import { RESTART } from "./restart.js";
+import { unreachable } from "../../src/base/assert.ts";
+import { seedPrng, splitPrng } from "../../src/base/prng.ts";
+import { newFound } from "../../src/core/kv/model.ts";
+import { checkHistory } from "../../src/tools/common/linearizability/check.ts";
+import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
+import { ApiClient } from "../api/client.ts";
+import { Cluster } from "../cluster/cluster.ts";
+import type { Failure } from "../cluster/monitor.ts";
+import { Nemesis } from "../cluster/nemesis.ts";
+import { Engine, MICROS_A_MILLI } from "../engine/engine.ts";
+import { Tally } from "../engine/tally.ts";
+import { describeAnswer, describeTime, nameServer, withNames } from "../narrate/words.ts";
+import type { Observer } from "../observer.ts";
+import { serverAddresses } from "../scenario/addresses.ts";
+import { attempt, operationsOf } from "../workload/attempt.ts";
+import type { Request } from "../workload/kv-messages.ts";
+import { partsAnswered, partsAsked } from "../workload/parts.ts";
+import { labelOf, textBytes } from "../workload/texts.ts";
+import type { Demo, QuorumRule, Script, Step } from "./demo.ts";
+import { DemoNarrator, wrap } from "./demo-narrator.ts";
+import { PARTITION } from "./partition.ts";
+import { RESTART } from "./restart.ts";
 
 /** All demonstrations. */
 export const DEMO_LIST: readonly Demo[] = [PARTITION, RESTART];

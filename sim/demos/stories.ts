@@ -2,14 +2,14 @@
  * The stories of `--story`: short scripts for readers who learn Paxos. Chance decides how a run goes, so each story says what it must show,
  * and takes the first seed whose run does. Its remarks must be true of every such run.
  */
-import { assert } from "../../src/base/assert.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import { Recorder } from "../narrate/recorder.js";
-import type { Heading, Recording, Step } from "../narrate/recording.js";
-import type { Fault } from "../scenario/faults.js";
-import type { Scenario } from "../scenario/scenario.js";
-import { demoScenario, type Script } from "./demo.js";
-import { runScript } from "./run-demo.js";
+import { assert } from "../../src/base/assert.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import { Recorder } from "../narrate/recorder.ts";
+import type { Heading, Recording, Step } from "../narrate/recording.ts";
+import type { Fault } from "../scenario/faults.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { demoScenario, type Script } from "./demo.ts";
+import { runScript } from "./run-demo.ts";
 
 /** The values of --story. */
 export const STORY_NAMES = ["basics", "duel", "partition"] as const;

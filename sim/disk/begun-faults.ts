@@ -1,5 +1,5 @@
 /** The active faults of one disk. It only keeps count; SimDisk acts on them. */
-import { nextInt, type Prng } from "../../src/base/prng.js";
+import { nextInt, type Prng } from "../../src/base/prng.ts";
 
 /** Faults that hit only the next operation of their kind. */
 export type NextFault = "failSync" | "misdirect";

@@ -2,8 +2,8 @@
  * The names in one directory: cached, on disk, and the changes in between. A journal keeps changes in order, so a power loss drops only the
  * newest ones.
  */
-import { nextInt, type Prng } from "../../src/base/prng.js";
-import type { Inode } from "./inode.js";
+import { nextInt, type Prng } from "../../src/base/prng.ts";
+import type { Inode } from "./inode.ts";
 
 type Names = Map<string, Inode>;
 

@@ -5,12 +5,12 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nextInt, seedPrng } from "../../src/base/prng.js";
-import { StorageFailure } from "../../src/core/storage/storage-failure.js";
-import { accept, checkSalvage } from "../../src/core/storage/testing/storage-world.js";
-import type { DiskFault } from "../scenario/faults.js";
-import { Inode } from "./inode.js";
-import { fingerprint, pause, StorageRun } from "./testing/storage-run.js";
+import { nextInt, seedPrng } from "../../src/base/prng.ts";
+import { StorageFailure } from "../../src/core/storage/storage-failure.ts";
+import { accept, checkSalvage } from "../../src/core/storage/testing/storage-world.ts";
+import type { DiskFault } from "../scenario/faults.ts";
+import { Inode } from "./inode.ts";
+import { fingerprint, pause, StorageRun } from "./testing/storage-run.ts";
 
 const window = { at: 0, forMs: 1000, server: 0 } as const;
 

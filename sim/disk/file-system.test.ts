@@ -4,10 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { File } from "../../src/core/ports/file.js";
-import { fileSystemConformance } from "../../src/core/storage/testing/file-system-conformance.js";
-import { TestDisk } from "../testing/test-disk.js";
-import { type Life, StorageRun } from "./testing/storage-run.js";
+import type { File } from "../../src/core/ports/file.ts";
+import { fileSystemConformance } from "../../src/core/storage/testing/file-system-conformance.ts";
+import { TestDisk } from "../testing/test-disk.ts";
+import { type Life, StorageRun } from "./testing/storage-run.ts";
 
 fileSystemConformance("simulated", async () => ({ fileSystem: new TestDisk().fileSystem(), directory: "/data" }));
 

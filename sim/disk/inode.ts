@@ -2,8 +2,8 @@
  * The content of one file in the page cache, plus the disk's older content for each unsynced sector. It must be as harsh as a real disk: a
  * power loss drops any subset of the unsynced sectors.
  */
-import { assert } from "../../src/base/assert.js";
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
+import { assert } from "../../src/base/assert.ts";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
 
 /** The unit that a disk writes atomically. */
 export const SECTOR_BYTES = 512;

@@ -4,13 +4,13 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nextChance, nextInt, type Prng, seedPrng } from "../../src/base/prng.js";
-import { SLOW, sized } from "../../src/base/testing/run-settings.js";
-import { StorageFailure } from "../../src/core/storage/storage-failure.js";
-import { checkSalvage } from "../../src/core/storage/testing/storage-world.js";
-import { Tally } from "../engine/tally.js";
-import type { DiskFault } from "../scenario/faults.js";
-import { type Life, StorageRun } from "./testing/storage-run.js";
+import { nextChance, nextInt, type Prng, seedPrng } from "../../src/base/prng.ts";
+import { SLOW, sized } from "../../src/base/testing/run-settings.ts";
+import { StorageFailure } from "../../src/core/storage/storage-failure.ts";
+import { checkSalvage } from "../../src/core/storage/testing/storage-world.ts";
+import { Tally } from "../engine/tally.ts";
+import type { DiskFault } from "../scenario/faults.ts";
+import { type Life, StorageRun } from "./testing/storage-run.ts";
 
 const window = { at: 0, forMs: 1000, server: 0 } as const;
 const LIVES = 6;

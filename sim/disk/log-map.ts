@@ -1,12 +1,12 @@
 /**
  * Locates the log's segment headers, batches and seals on a disk, so that faults damage only what checksums can detect. It must only read.
  */
-import { END_NOTE_FILE } from "../../src/core/storage/directory/layout.js";
-import { BATCH_HEADER_BYTES, type BatchHeader, decodeBatchHeader } from "../../src/core/storage/wal/batch-header.js";
-import { alignUp } from "../../src/core/storage/wal/block.js";
-import { decodeEndNote } from "../../src/core/storage/wal/end-note.js";
-import { decodeSegmentHeader, type SegmentHeader } from "../../src/core/storage/wal/segment-header.js";
-import type { Inode } from "./inode.js";
+import { END_NOTE_FILE } from "../../src/core/storage/directory/layout.ts";
+import { BATCH_HEADER_BYTES, type BatchHeader, decodeBatchHeader } from "../../src/core/storage/wal/batch-header.ts";
+import { alignUp } from "../../src/core/storage/wal/block.ts";
+import { decodeEndNote } from "../../src/core/storage/wal/end-note.ts";
+import { decodeSegmentHeader, type SegmentHeader } from "../../src/core/storage/wal/segment-header.ts";
+import type { Inode } from "./inode.ts";
 
 /** One header, batch or seal: `bytes` of it from `position`, padding left out where it is known. */
 export type LogItem = { readonly inode: Inode; readonly position: number; readonly bytes: number };

@@ -6,10 +6,10 @@
  *
  * The end of the log is lost only from a batch that is noted as synced: no single disk can tell the rest from a crash (STORAGE §8).
  */
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import { END_NOTE_FILE } from "../../src/core/storage/directory/layout.js";
-import { type Inode, PAGE_BYTES } from "./inode.js";
-import { isSegmentName, type LogItem, type LogMap, mapLog } from "./log-map.js";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import { END_NOTE_FILE } from "../../src/core/storage/directory/layout.ts";
+import { type Inode, PAGE_BYTES } from "./inode.ts";
+import { isSegmentName, type LogItem, type LogMap, mapLog } from "./log-map.ts";
 
 /** A write about to happen. `name` is the file's name, or "" if it was removed. */
 export type WriteRequest = {

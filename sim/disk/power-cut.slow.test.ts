@@ -5,10 +5,10 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nextChance, nextInt, seedPrng } from "../../src/base/prng.js";
-import { StorageFailure } from "../../src/core/storage/storage-failure.js";
-import { Tally } from "../engine/tally.js";
-import { StorageRun } from "./testing/storage-run.js";
+import { nextChance, nextInt, seedPrng } from "../../src/base/prng.ts";
+import { StorageFailure } from "../../src/core/storage/storage-failure.ts";
+import { Tally } from "../engine/tally.ts";
+import { StorageRun } from "./testing/storage-run.ts";
 
 /** How many boundaries the scripted life crosses. */
 async function boundariesOfScript(): Promise<number> {

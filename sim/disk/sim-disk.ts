@@ -2,19 +2,19 @@
  * The disk of one server. Operations take time, finish in order for each file, and may be lost or torn when their process
  * dies. It must never lose synced data, except by an injected fault.
  */
-import { assert } from "../../src/base/assert.js";
-import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import type { Engine } from "../engine/engine.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import type { Boundary, Host } from "../engine/host.js";
-import type { Tally } from "../engine/tally.js";
-import type { DiskFault } from "../scenario/faults.js";
-import type { Speeds } from "../scenario/scenario.js";
-import { BegunFaults } from "./begun-faults.js";
-import { attempt, DiskError } from "./disk-error.js";
-import { Inode } from "./inode.js";
-import { misdirect, rot, type WriteRequest, zeroEnd } from "./misdirect.js";
-import { type DiskCopy, Volume } from "./volume.js";
+import { assert } from "../../src/base/assert.ts";
+import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
+import type { Engine } from "../engine/engine.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import type { Boundary, Host } from "../engine/host.ts";
+import type { Tally } from "../engine/tally.ts";
+import type { DiskFault } from "../scenario/faults.ts";
+import type { Speeds } from "../scenario/scenario.ts";
+import { BegunFaults } from "./begun-faults.ts";
+import { attempt, DiskError } from "./disk-error.ts";
+import { Inode } from "./inode.ts";
+import { misdirect, rot, type WriteRequest, zeroEnd } from "./misdirect.ts";
+import { type DiskCopy, Volume } from "./volume.ts";
 
 /** The disk's time, randomness and speed. */
 export type SimDiskOptions = {

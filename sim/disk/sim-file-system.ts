@@ -2,13 +2,13 @@
  * The File port of one life of a process over its disk. Each call becomes one operation that takes time on the disk; a dead
  * process gets no answer. It keeps nothing of its own but which files are open.
  */
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import type { DirectoryLock, File, FileSystem, OpenMode, OpenOptions } from "../../src/core/ports/file.js";
-import type { Boundary, Host } from "../engine/host.js";
-import { attempt, DiskError } from "./disk-error.js";
-import { Inode, PAGE_BYTES } from "./inode.js";
-import type { SimDisk } from "./sim-disk.js";
-import { splitPath } from "./volume.js";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import type { DirectoryLock, File, FileSystem, OpenMode, OpenOptions } from "../../src/core/ports/file.ts";
+import type { Boundary, Host } from "../engine/host.ts";
+import { attempt, DiskError } from "./disk-error.ts";
+import { Inode, PAGE_BYTES } from "./inode.ts";
+import type { SimDisk } from "./sim-disk.ts";
+import { splitPath } from "./volume.ts";
 
 type Request<T> = {
   readonly boundary?: Boundary;

@@ -1,7 +1,7 @@
 /** The directories, files and locks of one disk. It knows nothing of time, processes or faults: SimDisk adds those. */
-import { Directory } from "./directory.js";
-import { DiskError } from "./disk-error.js";
-import { Inode } from "./inode.js";
+import { Directory } from "./directory.ts";
+import { DiskError } from "./disk-error.ts";
+import { Inode } from "./inode.ts";
 
 /** All files of a disk as a backup has them: the content by name, by directory. */
 export type DiskCopy = ReadonlyMap<string, ReadonlyMap<string, Uint8Array>>;

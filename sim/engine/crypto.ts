@@ -1,10 +1,10 @@
 /** Cheap stand-ins for the hashes: they tell different inputs apart, and hide nothing. bcrypt takes virtual time. */
-import { toBase64 } from "../../src/base/base64.js";
-import { concatBytes } from "../../src/base/bytes.js";
-import { crc32 } from "../../src/base/native.js";
-import { utf8Encode } from "../../src/base/utf8.js";
-import type { Clock } from "../../src/core/ports/clock.js";
-import type { Crypto } from "../../src/core/ports/crypto.js";
+import { toBase64 } from "../../src/base/base64.ts";
+import { concatBytes } from "../../src/base/bytes.ts";
+import { crc32 } from "../../src/base/native.ts";
+import { utf8Encode } from "../../src/base/utf8.ts";
+import type { Clock } from "../../src/core/ports/clock.ts";
+import type { Crypto } from "../../src/core/ports/crypto.ts";
 
 const BCRYPT_MS = 20;
 /** Version and cost, and 22 characters of salt. */

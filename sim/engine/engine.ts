@@ -2,8 +2,8 @@
  * Virtual time: runs all events of a simulation one at a time, in a fixed order, so that the same seed gives the same run. It must never
  * read a real clock.
  */
-import { assert } from "../../src/base/assert.js";
-import { EventHeap } from "./event-heap.js";
+import { assert } from "../../src/base/assert.ts";
+import { EventHeap } from "./event-heap.ts";
 
 /** Something that is due later. Cancelling twice, or after it ran, changes nothing. */
 export interface Scheduled {

@@ -2,7 +2,7 @@
  * One life of one server's process. Every event reaches the server through it: never once it is dead, and later if it is paused. Ports
  * report each effect's boundary here, so that the process can crash at any of them.
  */
-import type { Engine, Scheduled } from "./engine.js";
+import type { Engine, Scheduled } from "./engine.ts";
 
 /** A point at which a server's effect reaches the network or the disk. */
 export type Boundary = "send" | "write" | "sync" | "truncate" | "create" | "rename" | "remove" | "syncDirectory";

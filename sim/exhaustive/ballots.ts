@@ -2,8 +2,8 @@
  * Competing ballots among fixed voters. For each ballot: any candidate, any set of voters that its Prepare reaches, and any set that its
  * Proposes reach at once. The other Proposes arrive during the next ballot. The candidate gives those voters up, so a tie-break may decide.
  */
-import { Violation } from "../observer.js";
-import { type Policies, type Schedule, serverNames } from "./schedule.js";
+import { Violation } from "../observer.ts";
+import { type Policies, type Schedule, serverNames } from "./schedule.ts";
 
 export type BallotBounds = {
   readonly voters: number;

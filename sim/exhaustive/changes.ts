@@ -2,8 +2,8 @@
  * A change of the voters behind open slots. While writes are undecided, an operator removes a voter, adds one, or moves the tie-break.
  * The dialogue stops at any message, up to the last SettleAck. Then the cluster is cut in two in any way, and both sides try to go on.
  */
-import { replicaId } from "../../src/paxos/terms/ids.js";
-import { type Policies, type Schedule, serverNames } from "./schedule.js";
+import { replicaId } from "../../src/paxos/terms/ids.ts";
+import { type Policies, type Schedule, serverNames } from "./schedule.ts";
 
 export type ChangeBounds = {
   /** Before the change. */

@@ -1,7 +1,7 @@
 /** The walk meets every leaf once, also where a later question depends on an earlier answer. */
 import { deepEqual, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { Choices } from "./choices.js";
+import { Choices } from "./choices.ts";
 
 function leavesOf(script: (choose: Choices) => string): readonly string[] {
   const choices = new Choices();

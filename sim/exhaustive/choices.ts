@@ -2,7 +2,7 @@
  * Walks a tree of choices depth first, by running a script again for each leaf. The script must be deterministic: after the same answers
  * it asks the same next question. So no state is ever copied or compared.
  */
-import { assert, present } from "../../src/base/assert.js";
+import { assert, present } from "../../src/base/assert.ts";
 
 export class Choices {
   /** The path to the present leaf. */

@@ -2,7 +2,7 @@
  * A crash at each unsynced record. A voter stands and writes while the disks sync one write at a time, in any order of speed. Before any
  * of these syncs any set of servers crashes, and each keeps any prefix of its unsynced writes. Then any voter stands and writes.
  */
-import { type Policies, type Schedule, serverNames } from "./schedule.js";
+import { type Policies, type Schedule, serverNames } from "./schedule.ts";
 
 export type CrashBounds = {
   readonly voters: number;

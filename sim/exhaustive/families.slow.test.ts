@@ -5,10 +5,10 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
-import { runTranscript } from "../../src/paxos/testing/transcript.js";
-import { loadPlanter, REPOSITORY } from "../testing/planter.js";
-import * as real from "./families.js";
+import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.ts";
+import { runTranscript } from "../../src/paxos/testing/transcript.ts";
+import { loadPlanter, REPOSITORY } from "../testing/planter.ts";
+import * as real from "./families.ts";
 
 /** For each family, the bugs that it must catch, and how. */
 const CATCHES: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {

@@ -1,11 +1,11 @@
 /** The families of schedules with their bounds, and the loop that runs every schedule of one. docs/internals/simulator.md has the table. */
-import { ballots } from "./ballots.js";
-import { changes } from "./changes.js";
-import { Choices } from "./choices.js";
-import { crashes } from "./crashes.js";
-import { reads } from "./reads.js";
-import { Schedule } from "./schedule.js";
-import { wipes } from "./wipes.js";
+import { ballots } from "./ballots.ts";
+import { changes } from "./changes.ts";
+import { Choices } from "./choices.ts";
+import { crashes } from "./crashes.ts";
+import { reads } from "./reads.ts";
+import { Schedule } from "./schedule.ts";
+import { wipes } from "./wipes.ts";
 
 /** `small` is what the tests run, `full` adds larger bounds to that. */
 export type Size = "small" | "full";

@@ -2,16 +2,16 @@
  * Judges one schedule by its effects, messages and disks, and notes the cases that it meets. The scripted servers check the invariants of
  * PROTOCOL §7.1 themselves; this adds the promises of the policy `majority`, and of service. It must use no quorum rule of the program.
  */
-import { present } from "../../src/base/assert.js";
-import { type Ballot, equalBallots } from "../../src/paxos/terms/ballot.js";
-import type { Batch } from "../../src/paxos/terms/batch.js";
-import type { Configuration } from "../../src/paxos/terms/configuration.js";
-import type { Effect } from "../../src/paxos/terms/effect.js";
-import type { ReplicaId, Slot } from "../../src/paxos/terms/ids.js";
-import { governing } from "../../src/paxos/testing/invariants/cluster.js";
-import type { TranscriptCluster } from "../../src/paxos/testing/transcript-cluster.js";
-import { nameOf } from "../../src/paxos/testing/transcript-servers.js";
-import { checkCopies, checkElected, checkVotesKept } from "../checkers/paxos/majority.js";
+import { present } from "../../src/base/assert.ts";
+import { type Ballot, equalBallots } from "../../src/paxos/terms/ballot.ts";
+import type { Batch } from "../../src/paxos/terms/batch.ts";
+import type { Configuration } from "../../src/paxos/terms/configuration.ts";
+import type { Effect } from "../../src/paxos/terms/effect.ts";
+import type { ReplicaId, Slot } from "../../src/paxos/terms/ids.ts";
+import { governing } from "../../src/paxos/testing/invariants/cluster.ts";
+import type { TranscriptCluster } from "../../src/paxos/testing/transcript-cluster.ts";
+import { nameOf } from "../../src/paxos/testing/transcript-servers.ts";
+import { checkCopies, checkElected, checkVotesKept } from "../checkers/paxos/majority.ts";
 
 export class Judge {
   /** The cases that this schedule has met. */

@@ -3,7 +3,7 @@
  * message, and its server may restart. The cluster is cut in two in any way, and any server of the far side stands. Every server reads
  * before and after the next writes, and then the held messages arrive.
  */
-import { type Policies, type Schedule, serverNames } from "./schedule.js";
+import { type Policies, type Schedule, serverNames } from "./schedule.ts";
 
 export type ReadBounds = {
   readonly voters: number;

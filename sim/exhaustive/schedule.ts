@@ -3,11 +3,11 @@
  * commands change the cluster, so `commands` alone repeats the run.
  */
 
-import { Runner } from "../../src/paxos/testing/transcript.js";
-import type { TranscriptCluster } from "../../src/paxos/testing/transcript-cluster.js";
-import { Violation } from "../observer.js";
-import type { Choices } from "./choices.js";
-import { Judge } from "./judge.js";
+import { Runner } from "../../src/paxos/testing/transcript.ts";
+import type { TranscriptCluster } from "../../src/paxos/testing/transcript-cluster.ts";
+import { Violation } from "../observer.ts";
+import type { Choices } from "./choices.ts";
+import { Judge } from "./judge.ts";
 
 /** Which policies a cluster has: `shrinking` on all servers; either one on all; or either one on each. */
 export type Policies = "shrinking" | "uniform" | "mixed";

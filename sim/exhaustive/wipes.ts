@@ -2,8 +2,8 @@
  * A wiped voter and its replacement. Any voter loses its disk, which has one of only two copies of the last write. The dialogue
  * in which the new disk joins and gets a vote stops at any message. Then the cluster is cut in two in any way, and both sides try to go on.
  */
-import { Violation } from "../observer.js";
-import { type Policies, type Schedule, serverNames } from "./schedule.js";
+import { Violation } from "../observer.ts";
+import { type Policies, type Schedule, serverNames } from "./schedule.ts";
 
 export type WipeBounds = { readonly voters: number; readonly policies: Policies };
 

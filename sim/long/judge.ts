@@ -1,13 +1,13 @@
 /** Follows what is true in a long seed, and runs each check at its time. */
-import { splitPrng } from "../../src/base/prng.js";
-import { demandLeases, demandSessions, demandTokens } from "./checks/expiry.js";
-import { demandLevelCollections, demandLevelDisk } from "./checks/growth.js";
-import { demandEnoughHistory, demandNoSurplus } from "./checks/history.js";
-import { TimesCheck, type Truth } from "./checks/times.js";
-import { ELECTION_MS, type Load } from "./load.js";
-import { MINUTE } from "./plan.js";
-import type { Stage } from "./stage.js";
-import { Timeline } from "./timeline.js";
+import { splitPrng } from "../../src/base/prng.ts";
+import { demandLeases, demandSessions, demandTokens } from "./checks/expiry.ts";
+import { demandLevelCollections, demandLevelDisk } from "./checks/growth.ts";
+import { demandEnoughHistory, demandNoSurplus } from "./checks/history.ts";
+import { TimesCheck, type Truth } from "./checks/times.ts";
+import { ELECTION_MS, type Load } from "./load.ts";
+import { MINUTE } from "./plan.ts";
+import type { Stage } from "./stage.ts";
+import { Timeline } from "./timeline.ts";
 
 /** Longer than a new coordinator needs for its first compaction, in both modes. */
 const LOOK_EVERY_MS = 10 * MINUTE;

@@ -1,13 +1,13 @@
 /** The quiet load of a long seed: a put or two a minute, short watches, and leases, sessions and tokens that their clients abandon. */
-import { Auth, KV, Lease, Watch } from "../../src/api/gen/etcd/rpc_pb.js";
-import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.js";
-import { nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import { MILLIS_A_SECOND } from "../../src/base/time.js";
-import { utf8Encode } from "../../src/base/utf8.js";
-import { ApiClient, PLAIN_CALLER, type Result } from "../api/client.js";
-import { pick, range } from "../scenario/random.js";
-import { DAY, HOUR, MINUTE, PUT_EVERY_MS, TICK_MS } from "./plan.js";
-import { ROOT, type Stage } from "./stage.js";
+import { Auth, KV, Lease, Watch } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.ts";
+import { nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
+import { MILLIS_A_SECOND } from "../../src/base/time.ts";
+import { utf8Encode } from "../../src/base/utf8.ts";
+import { ApiClient, PLAIN_CALLER, type Result } from "../api/client.ts";
+import { pick, range } from "../scenario/random.ts";
+import { DAY, HOUR, MINUTE, PUT_EVERY_MS, TICK_MS } from "./plan.ts";
+import { ROOT, type Stage } from "./stage.ts";
 
 export const KEYS = range(10).map((number) => utf8Encode(`key/${number}`));
 /** No election takes longer. */

@@ -1,10 +1,10 @@
 /** What happens to the cluster of a long seed once a day: an election or a restart. */
-import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import { formatDuration } from "../../src/base/quantities.js";
-import { pick, range } from "../scenario/random.js";
-import { ELECTION_MS } from "./load.js";
-import { DAY, HOUR, MINUTE, TICK_MS } from "./plan.js";
-import type { Stage } from "./stage.js";
+import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
+import { formatDuration } from "../../src/base/quantities.ts";
+import { pick, range } from "../scenario/random.ts";
+import { ELECTION_MS } from "./load.ts";
+import { DAY, HOUR, MINUTE, TICK_MS } from "./plan.ts";
+import type { Stage } from "./stage.ts";
 
 const FIRST_NIGHT_MS = 14 * HOUR;
 /** After a short absence a server catches up from the log, and after a long one from a snapshot. */

@@ -1,12 +1,12 @@
 /** What a long seed draws, and the settings that make its days cheap. Times are milliseconds. */
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import { formatDuration } from "../../src/base/quantities.js";
-import { LIMITS, type ServerConfig } from "../../src/core/server/terms/config.js";
-import type { Layout } from "../cluster/cluster.js";
-import { only } from "../scenario/policies.js";
-import { pick } from "../scenario/random.js";
-import type { Policy } from "../scenario/scenario.js";
-import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "../shrink/simpler.js";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import { formatDuration } from "../../src/base/quantities.ts";
+import { LIMITS, type ServerConfig } from "../../src/core/server/terms/config.ts";
+import type { Layout } from "../cluster/cluster.ts";
+import { only } from "../scenario/policies.ts";
+import { pick } from "../scenario/random.ts";
+import type { Policy } from "../scenario/scenario.ts";
+import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "../shrink/simpler.ts";
 
 export const MINUTE = 60_000;
 export const HOUR = 60 * MINUTE;

@@ -1,15 +1,15 @@
 /** One long, quiet seed: days of light load, for the faults that no seed of some minutes can meet. */
-import { splitPrng } from "../../src/base/prng.js";
-import type { Failure } from "../cluster/monitor.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import type { Tally } from "../engine/tally.js";
-import { Judge } from "./judge.js";
-import { ELECTION_MS, Load } from "./load.js";
-import { startNights } from "./nights.js";
-import { DAY, type Plan, type Wish } from "./plan.js";
-import { Stage } from "./stage.js";
+import { splitPrng } from "../../src/base/prng.ts";
+import type { Failure } from "../cluster/monitor.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import type { Tally } from "../engine/tally.ts";
+import { Judge } from "./judge.ts";
+import { ELECTION_MS, Load } from "./load.ts";
+import { startNights } from "./nights.ts";
+import { DAY, type Plan, type Wish } from "./plan.ts";
+import { Stage } from "./stage.ts";
 
-export { describePlan } from "./plan.js";
+export { describePlan } from "./plan.ts";
 
 export type LongRun = {
   readonly plan: Plan;

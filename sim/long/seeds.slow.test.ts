@@ -2,9 +2,9 @@
 /** Fixed long seeds of two days, for the cases that the gate's seeds and a drawn month may lack. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { drain } from "../testing/drain.js";
-import { CHECKS } from "./checks/names.js";
-import { runLongSeed } from "./run.js";
+import { drain } from "../testing/drain.ts";
+import { CHECKS } from "./checks/names.ts";
+import { runLongSeed } from "./run.ts";
 
 test("three servers pass every check, although one is away for so long that it needs a snapshot", async () => {
   const { violation, tally } = await runLongSeed({ seed: 4, days: 2, servers: 3 }, drain);

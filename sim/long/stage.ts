@@ -1,17 +1,17 @@
 /** The cluster of a long seed, and what is true of its processes. Times are milliseconds of true time. */
-import { present } from "../../src/base/assert.js";
-import { type Prng, seedPrng, splitPrng } from "../../src/base/prng.js";
-import { formatDuration } from "../../src/base/quantities.js";
-import { utf8Encode } from "../../src/base/utf8.js";
-import type { Server } from "../../src/core/server/server.js";
-import { ApiClient } from "../api/client.js";
-import { Cluster } from "../cluster/cluster.js";
-import { simPasswordHash } from "../engine/crypto.js";
-import { Engine, MICROS_A_MILLI } from "../engine/engine.js";
-import { Tally } from "../engine/tally.js";
-import { type Observer, Violation } from "../observer.js";
-import type { Check } from "./checks/names.js";
-import { configOf, drawPlan, layoutOf, type Plan, TICK_MS, type Wish } from "./plan.js";
+import { present } from "../../src/base/assert.ts";
+import { type Prng, seedPrng, splitPrng } from "../../src/base/prng.ts";
+import { formatDuration } from "../../src/base/quantities.ts";
+import { utf8Encode } from "../../src/base/utf8.ts";
+import type { Server } from "../../src/core/server/server.ts";
+import { ApiClient } from "../api/client.ts";
+import { Cluster } from "../cluster/cluster.ts";
+import { simPasswordHash } from "../engine/crypto.ts";
+import { Engine, MICROS_A_MILLI } from "../engine/engine.ts";
+import { Tally } from "../engine/tally.ts";
+import { type Observer, Violation } from "../observer.ts";
+import type { Check } from "./checks/names.ts";
+import { configOf, drawPlan, layoutOf, type Plan, TICK_MS, type Wish } from "./plan.ts";
 
 export const ROOT = { name: "root", password: "sesame" };
 

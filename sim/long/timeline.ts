@@ -1,5 +1,5 @@
 /** When a counter of the cluster, such as the revision, truly reached each value. */
-import { partitionPoint } from "../../src/base/arrays.js";
+import { partitionPoint } from "../../src/base/arrays.ts";
 
 export class Timeline {
   /** By value. */

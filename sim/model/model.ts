@@ -2,8 +2,8 @@
  * The reference model: the store, written a second time and as plainly as possible. The property tests of src/core/kv and the
  * simulator's checkers compare the real store with it. It shares types and limits with the store, and must never share logic.
  */
-import { NOBODY } from "../../src/core/kv/auth/model.js";
-import type { KvError, KvErrorKind } from "../../src/core/kv/error.js";
+import { NOBODY } from "../../src/core/kv/auth/model.ts";
+import type { KvError, KvErrorKind } from "../../src/core/kv/error.ts";
 import {
   LEASE_OVERHEAD_BYTES,
   LEASE_TTL_SECONDS_MAX,
@@ -11,8 +11,8 @@ import {
   QUOTA_SHARE_HIGH,
   SESSION_OUTSTANDING_MAX,
   TXN_OPERATIONS_MAX,
-} from "../../src/core/kv/limits.js";
-import type { Operation } from "../../src/core/kv/model.js";
+} from "../../src/core/kv/limits.ts";
+import type { Operation } from "../../src/core/kv/model.ts";
 import {
   type DeleteRangeRequest,
   type LeaseId,
@@ -25,12 +25,12 @@ import {
   type Revision,
   type SessionId,
   type TxnRequest,
-} from "../../src/core/kv/model.js";
-import type { Command, GrantLease, Signature } from "../../src/core/kv/operations/command.js";
-import type { Reply } from "../../src/core/kv/operations/reply.js";
-import { checkIntervals, checkKey, checkPut, checkTxn, holds, Refused, select } from "./rules.js";
-import { Users } from "./users.js";
-import { nameOf, Versions, weightOf } from "./versions.js";
+} from "../../src/core/kv/model.ts";
+import type { Command, GrantLease, Signature } from "../../src/core/kv/operations/command.ts";
+import type { Reply } from "../../src/core/kv/operations/reply.ts";
+import { checkIntervals, checkKey, checkPut, checkTxn, holds, Refused, select } from "./rules.ts";
+import { Users } from "./users.ts";
+import { nameOf, Versions, weightOf } from "./versions.ts";
 
 type Session = { readonly owner: number; lastSlot: number; lastUse: number; prunedTo: number; readonly replies: Map<number, Reply> };
 /** The place of a request in the log; session 0 means no session. */

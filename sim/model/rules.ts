@@ -1,6 +1,6 @@
 /** The rules of the reference model that need no state: which requests are well formed, and how pairs are compared and selected. */
-import { compareBytes } from "../../src/base/bytes.js";
-import type { KvError, KvErrorKind } from "../../src/core/kv/error.js";
+import { compareBytes } from "../../src/base/bytes.ts";
+import type { KvError, KvErrorKind } from "../../src/core/kv/error.ts";
 import type {
   Compare,
   DeleteRangeRequest,
@@ -10,8 +10,8 @@ import type {
   RangeRequest,
   RangeResult,
   TxnRequest,
-} from "../../src/core/kv/model.js";
-import { hasOpenEnd, inRange, nameOf } from "./versions.js";
+} from "../../src/core/kv/model.ts";
+import { hasOpenEnd, inRange, nameOf } from "./versions.ts";
 
 /** Thrown to refuse a request; the model then takes back what the request did. */
 export class Refused extends Error {

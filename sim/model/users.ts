@@ -1,5 +1,5 @@
 /** Users, roles and tokens in the reference model: lists that are searched, and no merged ranges. */
-import { byteString } from "../../src/base/bytes.js";
+import { byteString } from "../../src/base/bytes.ts";
 import {
   type Access,
   type AuthChange,
@@ -9,11 +9,11 @@ import {
   type Permission,
   SERVER,
   STRANGER,
-} from "../../src/core/kv/auth/model.js";
-import type { KvErrorKind } from "../../src/core/kv/error.js";
-import type { LeaseId, Operation } from "../../src/core/kv/model.js";
-import type { Command, Signature } from "../../src/core/kv/operations/command.js";
-import { Refused } from "./rules.js";
+} from "../../src/core/kv/auth/model.ts";
+import type { KvErrorKind } from "../../src/core/kv/error.ts";
+import type { LeaseId, Operation } from "../../src/core/kv/model.ts";
+import type { Command, Signature } from "../../src/core/kv/operations/command.ts";
+import { Refused } from "./rules.ts";
 
 export type User = {
   readonly id: number;

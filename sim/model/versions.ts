@@ -1,6 +1,6 @@
 /** Every version of every key of the reference model. Nothing is ever freed: a compaction only changes what counts. */
-import { VERSION_OVERHEAD_BYTES } from "../../src/core/kv/limits.js";
-import type { HistoryEvent, Pair, Revision } from "../../src/core/kv/model.js";
+import { VERSION_OVERHEAD_BYTES } from "../../src/core/kv/limits.ts";
+import type { HistoryEvent, Pair, Revision } from "../../src/core/kv/model.ts";
 
 /** A key from `revision` on; `pair` is undefined if the key was deleted. */
 export type Version = { readonly revision: number; readonly key: Uint8Array; readonly pair: Pair | undefined };

@@ -4,9 +4,9 @@
 import { deepEqual, ok } from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { PROMISES } from "../client/promises.js";
-import { CHECKS } from "../long/checks/names.js";
-import { loadPlanter, REPOSITORY } from "../testing/planter.js";
+import { PROMISES } from "../client/promises.ts";
+import { CHECKS } from "../long/checks/names.ts";
+import { loadPlanter, REPOSITORY } from "../testing/planter.ts";
 
 const { readHarmfulBugs, testFileOf } = await loadPlanter();
 const bugs = readHarmfulBugs();

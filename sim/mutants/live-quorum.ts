@@ -3,11 +3,11 @@
  * Pings. The program must never import it.
  */
 
-import { currentConfiguration } from "../../src/paxos/safety/log.js";
-import { isCounted, peerOf } from "../../src/paxos/safety/peers.js";
-import { isLive } from "../../src/paxos/safety/suspicion.js";
-import type { ReplicaId } from "../../src/paxos/terms/ids.js";
-import type { ReplicaState } from "../../src/paxos/terms/state.js";
+import { currentConfiguration } from "../../src/paxos/safety/log.ts";
+import { isCounted, peerOf } from "../../src/paxos/safety/peers.ts";
+import { isLive } from "../../src/paxos/safety/suspicion.ts";
+import type { ReplicaId } from "../../src/paxos/terms/ids.ts";
+import type { ReplicaState } from "../../src/paxos/terms/state.ts";
 
 /** Whether the replicas that `isIn` selects are a majority of the voters that this server considers live. */
 export function isLiveQuorum(state: ReplicaState, isIn: (replica: ReplicaId) => boolean): boolean {

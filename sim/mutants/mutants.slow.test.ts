@@ -5,12 +5,12 @@
  */
 import { deepEqual, equal, notEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { nextInt, seedPrng } from "../../src/base/prng.js";
-import { SEED } from "../../src/base/testing/run-settings.js";
-import { runScenario } from "../run.js";
-import { drawScenario } from "../scenario/draw.js";
-import { drain } from "../testing/drain.js";
-import { type Bug, loadPlanter, plantedSimulator, REPOSITORY } from "../testing/planter.js";
+import { nextInt, seedPrng } from "../../src/base/prng.ts";
+import { SEED } from "../../src/base/testing/run-settings.ts";
+import { runScenario } from "../run.ts";
+import { drawScenario } from "../scenario/draw.ts";
+import { drain } from "../testing/drain.ts";
+import { type Bug, loadPlanter, plantedSimulator, REPOSITORY } from "../testing/planter.ts";
 
 type Hunter = {
   readonly readRecord: () => ReadonlyMap<string, unknown>;

@@ -2,9 +2,9 @@
  * Finds the step that sent a message which arrives or is lost. Messages carry no number, and some vanish unreported. So of several equal
  * ones it takes the oldest that is not overdue, judged by the link's last message.
  */
-import type { Message } from "../../src/paxos/terms/message.js";
-import { describeMessage } from "../../src/paxos/views/describe.js";
-import { NAMING } from "./words.js";
+import type { Message } from "../../src/paxos/terms/message.ts";
+import { describeMessage } from "../../src/paxos/views/describe.ts";
+import { NAMING } from "./words.ts";
 
 /** Different messages that are remembered, and copies of each. Older ones arrive without an arrow. */
 const MESSAGES_MAX = 50_000;

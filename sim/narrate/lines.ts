@@ -2,7 +2,7 @@
  * Collects the lines of a trace: keeps the last ones, and passes all to an optional sink. Repeated lines are folded and counted. Memory
  * must stay bounded.
  */
-import { describeTime } from "./words.js";
+import { describeTime } from "./words.ts";
 
 /** Lines that are kept unless told otherwise. */
 export const LINES_KEPT = 300;

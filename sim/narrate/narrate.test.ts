@@ -1,20 +1,20 @@
 /** Tests the descriptions of faults, requests and payloads, the folding of repeats, and the trace of a whole run. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nextInt, seedPrng } from "../../src/base/prng.js";
-import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
-import { utf8Encode } from "../../src/base/utf8.js";
-import { NO_SESSION, sessionId } from "../../src/core/kv/model.js";
-import { BatchBuilder } from "../../src/core/kv/operations/batch.js";
-import { type Command, encodeCommand } from "../../src/core/kv/operations/command.js";
-import type { Operation } from "../../src/tools/common/linearizability/operation.js";
-import { runScenario } from "../run.js";
-import { drawScenario } from "../scenario/draw.js";
-import { drain } from "../testing/drain.js";
-import { Lines } from "./lines.js";
-import { Narrator } from "./narrator.js";
-import { describePayload } from "./payload.js";
-import { describeAnswer, describeFault, describeInput, describeScheduled, describeTime } from "./words.js";
+import { nextInt, seedPrng } from "../../src/base/prng.ts";
+import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.ts";
+import { utf8Encode } from "../../src/base/utf8.ts";
+import { NO_SESSION, sessionId } from "../../src/core/kv/model.ts";
+import { BatchBuilder } from "../../src/core/kv/operations/batch.ts";
+import { type Command, encodeCommand } from "../../src/core/kv/operations/command.ts";
+import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
+import { runScenario } from "../run.ts";
+import { drawScenario } from "../scenario/draw.ts";
+import { drain } from "../testing/drain.ts";
+import { Lines } from "./lines.ts";
+import { Narrator } from "./narrator.ts";
+import { describePayload } from "./payload.ts";
+import { describeAnswer, describeFault, describeInput, describeScheduled, describeTime } from "./words.ts";
 
 test("a fault is described by its kind and its fields, with the names of servers", () => {
   const when = { at: 3100, forMs: 2000 };

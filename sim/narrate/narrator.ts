@@ -3,16 +3,16 @@
  * nothing, and never judge a run.
  */
 
-import type { Effect, Event } from "../../src/paxos/terms/effect.js";
-import type { Address } from "../../src/paxos/terms/ids.js";
-import type { Header, Message } from "../../src/paxos/terms/message.js";
-import type { WalRecord } from "../../src/paxos/terms/record.js";
-import { describeEffect, describeEvent, describeMessage, describeRecord } from "../../src/paxos/views/describe.js";
-import type { Input, Operation } from "../../src/tools/common/linearizability/operation.js";
-import type { Observer } from "../observer.js";
-import type { Fault } from "../scenario/faults.js";
-import { Lines, type LinesOptions } from "./lines.js";
-import { describeAnswer, describeFault, describeInput, NAMING, nameServer, nameServers, withNames } from "./words.js";
+import type { Effect, Event } from "../../src/paxos/terms/effect.ts";
+import type { Address } from "../../src/paxos/terms/ids.ts";
+import type { Header, Message } from "../../src/paxos/terms/message.ts";
+import type { WalRecord } from "../../src/paxos/terms/record.ts";
+import { describeEffect, describeEvent, describeMessage, describeRecord } from "../../src/paxos/views/describe.ts";
+import type { Input, Operation } from "../../src/tools/common/linearizability/operation.ts";
+import type { Observer } from "../observer.ts";
+import type { Fault } from "../scenario/faults.ts";
+import { Lines, type LinesOptions } from "./lines.ts";
+import { describeAnswer, describeFault, describeInput, NAMING, nameServer, nameServers, withNames } from "./words.ts";
 
 /** The destination and the detail of a trace. */
 export type NarratorOptions = LinesOptions & {

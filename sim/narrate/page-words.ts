@@ -1,5 +1,5 @@
 /** The words that the page of a run needs too. They are apart from words.ts, which reads commands and so needs Node. */
-import type { Recording } from "./recording.js";
+import type { Recording } from "./recording.ts";
 
 /** `12.043`: seconds and milliseconds. */
 export function describeTime(micros: number): string {

@@ -1,10 +1,10 @@
 /** Describes the commands in a batch or a Forward, such as `put k = "a"`. It must never throw on malformed bytes. */
-import { unreachable } from "../../src/base/assert.js";
-import { MalformedBytes, toHex } from "../../src/base/bytes.js";
-import { utf8Decode } from "../../src/base/utf8.js";
-import { type Compare, NO_SESSION, type Operation } from "../../src/core/kv/model.js";
-import { BatchCursor } from "../../src/core/kv/operations/batch.js";
-import { type Command, decodeCommand } from "../../src/core/kv/operations/command.js";
+import { unreachable } from "../../src/base/assert.ts";
+import { MalformedBytes, toHex } from "../../src/base/bytes.ts";
+import { utf8Decode } from "../../src/base/utf8.ts";
+import { type Compare, NO_SESSION, type Operation } from "../../src/core/kv/model.ts";
+import { BatchCursor } from "../../src/core/kv/operations/batch.ts";
+import { type Command, decodeCommand } from "../../src/core/kv/operations/command.ts";
 
 /** Commands of one payload that are told; the others are counted. */
 const COMMANDS_MAX = 4;

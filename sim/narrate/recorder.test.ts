@@ -1,15 +1,15 @@
 /** The recorder, fed by hand and by a real run: which step belongs to which, and what a long run leaves out. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { present } from "../../src/base/assert.js";
-import { SLOW } from "../../src/base/testing/run-settings.js";
-import type { Header, Message } from "../../src/paxos/terms/message.js";
-import { runScenario } from "../run.js";
-import { serverAddresses } from "../scenario/addresses.js";
-import { drawScenario } from "../scenario/draw.js";
-import { drain } from "../testing/drain.js";
-import { Recorder } from "./recorder.js";
-import type { Heading } from "./recording.js";
+import { present } from "../../src/base/assert.ts";
+import { SLOW } from "../../src/base/testing/run-settings.ts";
+import type { Header, Message } from "../../src/paxos/terms/message.ts";
+import { runScenario } from "../run.ts";
+import { serverAddresses } from "../scenario/addresses.ts";
+import { drawScenario } from "../scenario/draw.ts";
+import { drain } from "../testing/drain.ts";
+import { Recorder } from "./recorder.ts";
+import type { Heading } from "./recording.ts";
 
 const HEADING: Heading = { title: "", paragraphs: [], command: "", revision: "", isStory: false };
 const [N1, N2] = [0, 1].map((server) => present(serverAddresses(2)[server], "there are two"));

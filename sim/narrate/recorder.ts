@@ -3,18 +3,18 @@
  * rest, so that memory and the page stay small.
  */
 
-import { formatBallot } from "../../src/paxos/terms/ballot.js";
-import type { Effect } from "../../src/paxos/terms/effect.js";
-import type { Address } from "../../src/paxos/terms/ids.js";
-import type { Header, Message } from "../../src/paxos/terms/message.js";
-import type { WalRecord } from "../../src/paxos/terms/record.js";
-import type { Input, Operation } from "../../src/tools/common/linearizability/operation.js";
-import type { Failure } from "../cluster/monitor.js";
-import type { Fault } from "../scenario/faults.js";
-import { Flights } from "./flights.js";
-import { Narrator } from "./narrator.js";
-import { type Heading, LANDMARKS, type Recording, type Step } from "./recording.js";
-import { nameInvariant, serverAt } from "./words.js";
+import { formatBallot } from "../../src/paxos/terms/ballot.ts";
+import type { Effect } from "../../src/paxos/terms/effect.ts";
+import type { Address } from "../../src/paxos/terms/ids.ts";
+import type { Header, Message } from "../../src/paxos/terms/message.ts";
+import type { WalRecord } from "../../src/paxos/terms/record.ts";
+import type { Input, Operation } from "../../src/tools/common/linearizability/operation.ts";
+import type { Failure } from "../cluster/monitor.ts";
+import type { Fault } from "../scenario/faults.ts";
+import { Flights } from "./flights.ts";
+import { Narrator } from "./narrator.ts";
+import { type Heading, LANDMARKS, type Recording, type Step } from "./recording.ts";
+import { nameInvariant, serverAt } from "./words.ts";
 
 /** Steps of the stretch that is kept whole. They make a page of about 2 MB. */
 export const STEPS_MAX = 100_000;

@@ -5,11 +5,11 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
-import { shrink } from "../shrink/shrink.js";
-import type * as simulator from "../simulator.js";
-import { drain } from "../testing/drain.js";
-import { plantedSimulator } from "../testing/planter.js";
+import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.ts";
+import { shrink } from "../shrink/shrink.ts";
+import type * as simulator from "../simulator.ts";
+import { drain } from "../testing/drain.ts";
+import { plantedSimulator } from "../testing/planter.ts";
 
 const ROOT = new URL("../../../", import.meta.url);
 const FOLDER = new URL("sim/narrate/testdata/", ROOT);

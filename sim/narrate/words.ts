@@ -2,16 +2,16 @@
  * Describes faults, clients' operations and times, for traces, demos and violations. Messages, records and effects are described
  * by src/paxos/views/describe.ts. Servers are called n1, n2, ... and clients c0, c1, ...
  */
-import { unreachable } from "../../src/base/assert.js";
-import type { Naming } from "../../src/paxos/views/describe.js";
-import type { Input, Operation } from "../../src/tools/common/linearizability/operation.js";
-import { FIRST_PORT } from "../scenario/addresses.js";
-import type { Fault } from "../scenario/faults.js";
-import type { Slowness } from "../scenario/scenario.js";
-import { describeTime, nameServer } from "./page-words.js";
-import { describePayload, shorten } from "./payload.js";
+import { unreachable } from "../../src/base/assert.ts";
+import type { Naming } from "../../src/paxos/views/describe.ts";
+import type { Input, Operation } from "../../src/tools/common/linearizability/operation.ts";
+import { FIRST_PORT } from "../scenario/addresses.ts";
+import type { Fault } from "../scenario/faults.ts";
+import type { Slowness } from "../scenario/scenario.ts";
+import { describeTime, nameServer } from "./page-words.ts";
+import { describePayload, shorten } from "./payload.ts";
 
-export { describeOmission, describeTime, nameServer } from "./page-words.js";
+export { describeOmission, describeTime, nameServer } from "./page-words.ts";
 
 /** A window of this many milliseconds has no end. */
 const FOREVER_MS = 1e8;

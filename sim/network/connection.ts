@@ -1,10 +1,10 @@
 /** One connection from a server to a peer, from its dial to its end. The production link (`src/core/links`) sends on it. */
 
-import type { InboundStream, PeerLinks } from "../../src/core/links/peer-links.js";
-import type { TimerHandle } from "../../src/core/ports/clock.js";
-import type { Dial, OutboundStream, PeerFrame, StreamEnd, StreamEvents } from "../../src/core/ports/peer-transport.js";
-import type { Hello } from "../../src/paxos/terms/message.js";
-import type { Host } from "../engine/host.js";
+import type { InboundStream, PeerLinks } from "../../src/core/links/peer-links.ts";
+import type { TimerHandle } from "../../src/core/ports/clock.ts";
+import type { Dial, OutboundStream, PeerFrame, StreamEnd, StreamEvents } from "../../src/core/ports/peer-transport.ts";
+import type { Hello } from "../../src/paxos/terms/message.ts";
+import type { Host } from "../engine/host.ts";
 
 /** One life of a server that can be dialled. */
 export interface Receiver extends Pick<PeerLinks, "accept"> {

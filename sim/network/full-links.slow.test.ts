@@ -1,8 +1,8 @@
 /** Clusters with default settings on links that have a speed. Time is virtual, so rates and waits are the same in every run. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import type { ServerConfig } from "../../src/core/server/terms/config.js";
-import { TestCluster } from "../testing/test-cluster.js";
+import type { ServerConfig } from "../../src/core/server/terms/config.ts";
+import { TestCluster } from "../testing/test-cluster.ts";
 
 const MB = 1_000_000;
 

@@ -2,17 +2,17 @@
  * An outsider that knows the cluster's secret: a server of another cluster, an older program, or a copy. It overhears one server and
  * repeats its messages late, some damaged. It must invent nothing that only a member could say (docs/reference/access.md).
  */
-import { MalformedBytes } from "../../src/base/bytes.js";
-import { LEVEL_MIN } from "../../src/base/levels.js";
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import type { InboundStream } from "../../src/core/links/peer-links.js";
-import { decodeEnvelope, type Envelope, encodeEnvelope } from "../../src/paxos/codec/message-codec.js";
-import { clusterId, diskId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
-import type { Hello, Message } from "../../src/paxos/terms/message.js";
-import type { Engine } from "../engine/engine.js";
-import type { Tally } from "../engine/tally.js";
-import type { Disguise } from "../scenario/faults.js";
-import type { Receiver } from "./connection.js";
+import { MalformedBytes } from "../../src/base/bytes.ts";
+import { LEVEL_MIN } from "../../src/base/levels.ts";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import type { InboundStream } from "../../src/core/links/peer-links.ts";
+import { decodeEnvelope, type Envelope, encodeEnvelope } from "../../src/paxos/codec/message-codec.ts";
+import { clusterId, diskId, UNASSIGNED } from "../../src/paxos/terms/ids.ts";
+import type { Hello, Message } from "../../src/paxos/terms/message.ts";
+import type { Engine } from "../engine/engine.ts";
+import type { Tally } from "../engine/tally.ts";
+import type { Disguise } from "../scenario/faults.ts";
+import type { Receiver } from "./connection.ts";
 
 /** How late it repeats what it heard, at most. */
 const LATE_MICROS_MAX = 500_000;

@@ -2,19 +2,19 @@
  * One direction between two servers, which outlives their processes. Without `trouble` it delivers everything in order. This is the hot
  * path of a run: it must not allocate a closure for an ordinary message.
  */
-import { present } from "../../src/base/assert.js";
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import type { InboundStream } from "../../src/core/links/peer-links.js";
-import type { Refusal, StreamEnd } from "../../src/core/ports/peer-transport.js";
-import { decodeEnvelope } from "../../src/paxos/codec/message-codec.js";
-import type { Message } from "../../src/paxos/terms/message.js";
-import type { Engine } from "../engine/engine.js";
-import type { Tally } from "../engine/tally.js";
-import type { Speeds } from "../scenario/scenario.js";
-import type { Connection, Receiver } from "./connection.js";
-import type { Names } from "./names.js";
-import { Pipe, type PipeEnd } from "./pipe.js";
-import { Trouble } from "./trouble.js";
+import { present } from "../../src/base/assert.ts";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import type { InboundStream } from "../../src/core/links/peer-links.ts";
+import type { Refusal, StreamEnd } from "../../src/core/ports/peer-transport.ts";
+import { decodeEnvelope } from "../../src/paxos/codec/message-codec.ts";
+import type { Message } from "../../src/paxos/terms/message.ts";
+import type { Engine } from "../engine/engine.ts";
+import type { Tally } from "../engine/tally.ts";
+import type { Speeds } from "../scenario/scenario.ts";
+import type { Connection, Receiver } from "./connection.ts";
+import type { Names } from "./names.ts";
+import { Pipe, type PipeEnd } from "./pipe.ts";
+import { Trouble } from "./trouble.ts";
 
 /** The time after which a lost dial is repeated. */
 const KNOCK_AGAIN_MICROS = 1_000_000;

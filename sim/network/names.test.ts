@@ -1,8 +1,8 @@
 /** Servers whose IP addresses change while DNS is stale, slow or silent. Each link must end at its peer soon after DNS is right. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { READDRESSINGS } from "../scenario/faults.js";
-import { connected, ping, type TestNetwork } from "./testing/test-network.js";
+import { READDRESSINGS } from "../scenario/faults.ts";
+import { connected, ping, type TestNetwork } from "./testing/test-network.ts";
 
 const WHEN = { at: 0, forMs: 0 };
 const ALL = [0, 1, 2];

@@ -1,6 +1,6 @@
 /** Where the servers are, and what DNS says of them. A server's address is its name, and an IP address here is any text. */
-import { present } from "../../src/base/assert.js";
-import type { Readdressing } from "../scenario/faults.js";
+import { present } from "../../src/base/assert.ts";
+import type { Readdressing } from "../scenario/faults.ts";
 
 /** Who has an IP address: a server by its number, one of another cluster, or nobody. */
 export type Occupant = number | "stranger" | null;

@@ -1,9 +1,9 @@
 /** Each fault of the network by itself, begun and ended by hand on servers that ping each other, and faults that overlap. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { REDIAL_MS_LAST } from "../../src/core/links/peer-link.js";
-import type { Disguise, Links, NetworkFault } from "../scenario/faults.js";
-import { bulk, connected, hello, numbers, pair, ping, type TestNetwork } from "./testing/test-network.js";
+import { REDIAL_MS_LAST } from "../../src/core/links/peer-link.ts";
+import type { Disguise, Links, NetworkFault } from "../scenario/faults.ts";
+import { bulk, connected, hello, numbers, pair, ping, type TestNetwork } from "./testing/test-network.ts";
 
 const THERE: Links = { from: [0], to: [1] };
 const BOTH: Links = { from: [0, 1], to: [0, 1] };

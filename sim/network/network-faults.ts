@@ -1,14 +1,14 @@
 /** Applies a scenario's network faults to the links that they name. The link decides what happens to each message. */
-import { assert, unreachable } from "../../src/base/assert.js";
-import { type Prng, splitPrng } from "../../src/base/prng.js";
-import type { Engine, Scheduled } from "../engine/engine.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import type { Tally } from "../engine/tally.js";
-import type { Links, NetworkFault } from "../scenario/faults.js";
-import type { Receiver } from "./connection.js";
-import { Intruder } from "./intruder.js";
-import type { Link } from "./link.js";
-import type { Names } from "./names.js";
+import { assert, unreachable } from "../../src/base/assert.ts";
+import { type Prng, splitPrng } from "../../src/base/prng.ts";
+import type { Engine, Scheduled } from "../engine/engine.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import type { Tally } from "../engine/tally.ts";
+import type { Links, NetworkFault } from "../scenario/faults.ts";
+import type { Receiver } from "./connection.ts";
+import { Intruder } from "./intruder.ts";
+import type { Link } from "./link.ts";
+import type { Names } from "./names.ts";
 
 /** The parts of the network that faults use. */
 export interface FaultyNetwork {

@@ -2,7 +2,7 @@
 /** More writes than the coordinator's links carry, from clients that wait for no answer. Default settings, and virtual time. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../testing/test-cluster.js";
+import { TestCluster } from "../testing/test-cluster.ts";
 
 /** Bytes a second: ten puts. */
 const THIN = 100_000;

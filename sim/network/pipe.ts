@@ -1,9 +1,9 @@
 /**
  * The ordered queue of messages under way in one direction. It needs only one engine event at a time, and knows no fault except the clog.
  */
-import { assert } from "../../src/base/assert.js";
-import type { Engine } from "../engine/engine.js";
-import type { Connection } from "./connection.js";
+import { assert } from "../../src/base/assert.ts";
+import type { Engine } from "../engine/engine.ts";
+import type { Connection } from "./connection.ts";
 
 /** The queue is compacted after this many deliveries. */
 const TAKEN_MAX = 64;

@@ -2,18 +2,18 @@
  * The PeerNetwork port of one life of a server: the production links, on simulated connections. Its callbacks run in the server's process:
  * never once it is dead, and later if it is paused.
  */
-import { EMPTY_BYTES } from "../../src/base/bytes.js";
-import { type Call, type InboundStream, PeerLinks, type PeerLinksOptions } from "../../src/core/links/peer-links.js";
-import type { Clock } from "../../src/core/ports/clock.js";
-import type { PeerEvents } from "../../src/core/ports/peer-network.js";
-import type { PeerTransport } from "../../src/core/ports/peer-transport.js";
-import { encodeEnvelope } from "../../src/paxos/codec/message-codec.js";
-import type { Address } from "../../src/paxos/terms/ids.js";
-import type { Hello } from "../../src/paxos/terms/message.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import type { Host } from "../engine/host.js";
-import { Connection, type Receiver } from "./connection.js";
-import type { Fabric } from "./link.js";
+import { EMPTY_BYTES } from "../../src/base/bytes.ts";
+import { type Call, type InboundStream, PeerLinks, type PeerLinksOptions } from "../../src/core/links/peer-links.ts";
+import type { Clock } from "../../src/core/ports/clock.ts";
+import type { PeerEvents } from "../../src/core/ports/peer-network.ts";
+import type { PeerTransport } from "../../src/core/ports/peer-transport.ts";
+import { encodeEnvelope } from "../../src/paxos/codec/message-codec.ts";
+import type { Address } from "../../src/paxos/terms/ids.ts";
+import type { Hello } from "../../src/paxos/terms/message.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import type { Host } from "../engine/host.ts";
+import { Connection, type Receiver } from "./connection.ts";
+import type { Fabric } from "./link.ts";
 
 type LinkClock = Pick<Clock, "nowMicros" | "after">;
 

@@ -1,9 +1,9 @@
 /** Tests the network without faults: the order of messages, streams that close and reopen, and the detection of dead peers. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { REDIAL_MS_LAST, SILENCE_MS_MIN } from "../../src/core/links/peer-link.js";
-import { FLUSH_MS } from "../../src/core/links/peer-links.js";
-import { connected, HEADER, numbers, pair, ping, TestNetwork } from "./testing/test-network.js";
+import { REDIAL_MS_LAST, SILENCE_MS_MIN } from "../../src/core/links/peer-link.ts";
+import { FLUSH_MS } from "../../src/core/links/peer-links.ts";
+import { connected, HEADER, numbers, pair, ping, TestNetwork } from "./testing/test-network.ts";
 
 test("every server opens a stream to every other, and says Hello on it", async () => {
   const world = new TestNetwork(3);

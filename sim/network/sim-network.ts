@@ -2,19 +2,19 @@
  * The network of a run. Each server sends on its own stream to each peer. Without faults it behaves like TCP: ordered, lossless, and a dead
  * process refuses connections. It must know nothing of the protocol but its codec.
  */
-import { assert, present } from "../../src/base/assert.js";
-import { type Prng, splitPrng } from "../../src/base/prng.js";
-import type { Address } from "../../src/paxos/terms/ids.js";
-import type { Message } from "../../src/paxos/terms/message.js";
-import type { Engine } from "../engine/engine.js";
-import type { Host } from "../engine/host.js";
-import type { Tally } from "../engine/tally.js";
-import type { NetworkFault } from "../scenario/faults.js";
-import type { Speeds } from "../scenario/scenario.js";
-import { type Fabric, Link } from "./link.js";
-import { Names } from "./names.js";
-import { beginNetworkFault } from "./network-faults.js";
-import { SimPort, type SimPortOptions } from "./port.js";
+import { assert, present } from "../../src/base/assert.ts";
+import { type Prng, splitPrng } from "../../src/base/prng.ts";
+import type { Address } from "../../src/paxos/terms/ids.ts";
+import type { Message } from "../../src/paxos/terms/message.ts";
+import type { Engine } from "../engine/engine.ts";
+import type { Host } from "../engine/host.ts";
+import type { Tally } from "../engine/tally.ts";
+import type { NetworkFault } from "../scenario/faults.ts";
+import type { Speeds } from "../scenario/scenario.ts";
+import { type Fabric, Link } from "./link.ts";
+import { Names } from "./names.ts";
+import { beginNetworkFault } from "./network-faults.ts";
+import { SimPort, type SimPortOptions } from "./port.ts";
 
 /** The servers, latencies and limits of a network. */
 export type SimNetworkOptions = {

@@ -1,6 +1,6 @@
 /** When a run has faults, by its scenario alone. Some promises of the manual hold only without them, and no server is asked about that. */
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import type { Fault } from "../scenario/faults.js";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import type { Fault } from "../scenario/faults.ts";
 
 /** Servers have restarted and reconnected this long after a fault. */
 const AFTERMATH_MS = 3000;

@@ -1,14 +1,14 @@
 /** The fence goes up amid puts and expiring leases, stays through crashes and elections, and is lifted. No revision may follow it. */
 
-import { AlarmRequest_AlarmAction as Action, AlarmType, KV, Lease, Maintenance } from "../../src/api/gen/etcd/rpc_pb.js";
-import { FENCE_ID } from "../../src/base/fence.js";
-import { nextInt } from "../../src/base/prng.js";
-import { utf8Encode } from "../../src/base/utf8.js";
-import { revisionOf } from "../api/client.js";
-import { Violation } from "../observer.js";
-import { pick, shuffled } from "../scenario/random.js";
-import type { Site } from "./site.js";
-import { KEYS } from "./visitors.js";
+import { AlarmRequest_AlarmAction as Action, AlarmType, KV, Lease, Maintenance } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { FENCE_ID } from "../../src/base/fence.ts";
+import { nextInt } from "../../src/base/prng.ts";
+import { utf8Encode } from "../../src/base/utf8.ts";
+import { revisionOf } from "../api/client.ts";
+import { Violation } from "../observer.ts";
+import { pick, shuffled } from "../scenario/random.ts";
+import type { Site } from "./site.ts";
+import { KEYS } from "./visitors.ts";
 
 /** Each id is also the lease's seconds. Some run out before the fence, and some behind it. */
 const LEASES = [1n, 2n, 3n, 4n];

@@ -2,12 +2,12 @@
 /** Tests whole runs with an operator: every runbook works under each policy and probe, and such a run repeats exactly. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { runScenario } from "../run.js";
-import { drawScenario } from "../scenario/draw.js";
-import { only } from "../scenario/policies.js";
-import { type OperatorPlan, type Policy, RUNBOOKS, type Scenario } from "../scenario/scenario.js";
-import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "../shrink/simpler.js";
-import { drain } from "../testing/drain.js";
+import { runScenario } from "../run.ts";
+import { drawScenario } from "../scenario/draw.ts";
+import { only } from "../scenario/policies.ts";
+import { type OperatorPlan, type Policy, RUNBOOKS, type Scenario } from "../scenario/scenario.ts";
+import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "../shrink/simpler.ts";
+import { drain } from "../testing/drain.ts";
 
 function scenarioOf(policy: Policy, probe: OperatorPlan["probe"]): Scenario {
   return {

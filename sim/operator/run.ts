@@ -3,21 +3,21 @@
  * cluster at fixed addresses. The servers' own assertions stay on.
  */
 
-import { nextInt, seedPrng, splitPrng } from "../../src/base/prng.js";
-import { TraceHash } from "../checkers/trace-hash.js";
-import { Cluster } from "../cluster/cluster.js";
-import { Nemesis } from "../cluster/nemesis.js";
-import { Engine, MICROS_A_MILLI } from "../engine/engine.js";
-import { Tally } from "../engine/tally.js";
-import { Violation } from "../observer.js";
-import type { RunOptions, RunResult } from "../run-result.js";
-import { OPERATOR_MEMBERS } from "../scenario/operator.js";
-import { pick } from "../scenario/random.js";
-import type { OperatorPlan, Scenario } from "../scenario/scenario.js";
-import { found, grow, RUNBOOK } from "./runbooks.js";
-import { Site } from "./site.js";
-import { UserVisitors } from "./user-visitors.js";
-import { KEYS } from "./visitors.js";
+import { nextInt, seedPrng, splitPrng } from "../../src/base/prng.ts";
+import { TraceHash } from "../checkers/trace-hash.ts";
+import { Cluster } from "../cluster/cluster.ts";
+import { Nemesis } from "../cluster/nemesis.ts";
+import { Engine, MICROS_A_MILLI } from "../engine/engine.ts";
+import { Tally } from "../engine/tally.ts";
+import { Violation } from "../observer.ts";
+import type { RunOptions, RunResult } from "../run-result.ts";
+import { OPERATOR_MEMBERS } from "../scenario/operator.ts";
+import { pick } from "../scenario/random.ts";
+import type { OperatorPlan, Scenario } from "../scenario/scenario.ts";
+import { found, grow, RUNBOOK } from "./runbooks.ts";
+import { Site } from "./site.ts";
+import { UserVisitors } from "./user-visitors.ts";
+import { KEYS } from "./visitors.ts";
 
 /** The longest rest before a runbook. */
 const REST_MS_MAX = 3000;

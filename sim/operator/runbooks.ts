@@ -1,21 +1,21 @@
 /** The runbooks of docs/operate/, step by step. Each ends when the probes say so, and the next may begin at once. */
 
-import { AlarmRequest_AlarmAction as Action, AlarmType, Cluster, Maintenance, type Member } from "../../src/api/gen/etcd/rpc_pb.js";
-import { concatBytes } from "../../src/base/bytes.js";
-import { nextChance, nextInt, splitPrng } from "../../src/base/prng.js";
-import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
-import type { Address } from "../../src/paxos/terms/ids.js";
-import { revisionOf } from "../api/client.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import { Violation } from "../observer.js";
-import { type Bench, recoverOnBench, restoreOnBench } from "../recovery/workbench.js";
-import type { Fault } from "../scenario/faults.js";
-import { OPERATOR_MEMBERS } from "../scenario/operator.js";
-import { pick, range, shuffled } from "../scenario/random.js";
-import type { Runbook } from "../scenario/scenario.js";
-import { fence } from "./fence.js";
-import type { Flags, Site } from "./site.js";
-import { KEYS } from "./visitors.js";
+import { AlarmRequest_AlarmAction as Action, AlarmType, Cluster, Maintenance, type Member } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { concatBytes } from "../../src/base/bytes.ts";
+import { nextChance, nextInt, splitPrng } from "../../src/base/prng.ts";
+import { GRPC_STATUS } from "../../src/grpc/terms/status.ts";
+import type { Address } from "../../src/paxos/terms/ids.ts";
+import { revisionOf } from "../api/client.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import { Violation } from "../observer.ts";
+import { type Bench, recoverOnBench, restoreOnBench } from "../recovery/workbench.ts";
+import type { Fault } from "../scenario/faults.ts";
+import { OPERATOR_MEMBERS } from "../scenario/operator.ts";
+import { pick, range, shuffled } from "../scenario/random.ts";
+import type { Runbook } from "../scenario/scenario.ts";
+import { fence } from "./fence.ts";
+import type { Flags, Site } from "./site.ts";
+import { KEYS } from "./visitors.ts";
 
 /** The time between two commands that are typed by hand. */
 const TYPING_MS = 1500;

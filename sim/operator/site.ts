@@ -3,22 +3,22 @@
  * the engine, so only one may be under way.
  */
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { Maintenance } from "../../src/api/gen/etcd/rpc_pb.js";
-import { nextChance, type Prng } from "../../src/base/prng.js";
-import type { Server } from "../../src/core/server/server.js";
-import { memberToJoin } from "../../src/core/server/start/start.js";
-import { LIMITS } from "../../src/core/server/terms/config.js";
-import type { Address } from "../../src/paxos/terms/ids.js";
-import { ApiClient, type Result } from "../api/client.js";
-import type { Cluster } from "../cluster/cluster.js";
-import { DIRECTORY, type Machine } from "../cluster/machine.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import { Violation } from "../observer.js";
-import type { Files } from "../recovery/workbench.js";
-import { pick } from "../scenario/random.js";
-import type { OperatorPlan, Scenario } from "../scenario/scenario.js";
-import { Disturbances } from "./disturbances.js";
-import { Visitors } from "./visitors.js";
+import { Maintenance } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { nextChance, type Prng } from "../../src/base/prng.ts";
+import type { Server } from "../../src/core/server/server.ts";
+import { memberToJoin } from "../../src/core/server/start/start.ts";
+import { LIMITS } from "../../src/core/server/terms/config.ts";
+import type { Address } from "../../src/paxos/terms/ids.ts";
+import { ApiClient, type Result } from "../api/client.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { DIRECTORY, type Machine } from "../cluster/machine.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import { Violation } from "../observer.ts";
+import type { Files } from "../recovery/workbench.ts";
+import { pick } from "../scenario/random.ts";
+import type { OperatorPlan, Scenario } from "../scenario/scenario.ts";
+import { Disturbances } from "./disturbances.ts";
+import { Visitors } from "./visitors.ts";
 
 /** `--initial-cluster` of a new cluster, or `join`. */
 export type Flags = {

@@ -3,18 +3,18 @@
  * a token from before a restore, and root's password stays valid (docs/reference/access.md).
  */
 
-import { Auth, KV } from "../../src/api/gen/etcd/rpc_pb.js";
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import { utf8Encode } from "../../src/base/utf8.js";
-import { errorText } from "../../src/core/kv/error.js";
-import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
-import { ApiClient, PLAIN_CALLER } from "../api/client.js";
-import { simPasswordHash } from "../engine/crypto.js";
-import { Violation } from "../observer.js";
-import { pick } from "../scenario/random.js";
-import type { UsersScenario } from "../scenario/scenario.js";
-import type { Site } from "./site.js";
-import { KEYS } from "./visitors.js";
+import { Auth, KV } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import { utf8Encode } from "../../src/base/utf8.ts";
+import { errorText } from "../../src/core/kv/error.ts";
+import { GRPC_STATUS } from "../../src/grpc/terms/status.ts";
+import { ApiClient, PLAIN_CALLER } from "../api/client.ts";
+import { simPasswordHash } from "../engine/crypto.ts";
+import { Violation } from "../observer.ts";
+import { pick } from "../scenario/random.ts";
+import type { UsersScenario } from "../scenario/scenario.ts";
+import type { Site } from "./site.ts";
+import { KEYS } from "./visitors.ts";
 
 const ROOT = { name: "root", password: "sesame" };
 const DEADLINE_MS = 1000;

@@ -2,20 +2,20 @@
  * The users and the monitoring of an operator's cluster. One visitor stays with each machine, member or not, and puts, reads, watches and
  * probes there. Each answer is held to the manual.
  */
-import { flawOf, PROBES } from "../../src/api/etcd/probes.js";
-import { KV, type ResponseHeader, Watch } from "../../src/api/gen/etcd/rpc_pb.js";
-import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import { utf8Decode, utf8Encode } from "../../src/base/utf8.js";
-import type { Server } from "../../src/core/server/server.js";
-import type { Operation } from "../../src/tools/common/linearizability/operation.js";
-import { ApiClient, type Result } from "../api/client.js";
-import { OneHistory } from "../checkers/store/one-history.js";
-import type { Cluster } from "../cluster/cluster.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import { Violation } from "../observer.js";
-import { pick } from "../scenario/random.js";
-import type { OperatorPlan } from "../scenario/scenario.js";
-import type { Disturbances } from "./disturbances.js";
+import { flawOf, PROBES } from "../../src/api/etcd/probes.ts";
+import { KV, type ResponseHeader, Watch } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
+import { utf8Decode, utf8Encode } from "../../src/base/utf8.ts";
+import type { Server } from "../../src/core/server/server.ts";
+import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
+import { ApiClient, type Result } from "../api/client.ts";
+import { OneHistory } from "../checkers/store/one-history.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import { Violation } from "../observer.ts";
+import { pick } from "../scenario/random.ts";
+import type { OperatorPlan } from "../scenario/scenario.ts";
+import type { Disturbances } from "./disturbances.ts";
 
 type Probe = OperatorPlan["probe"];
 

@@ -2,19 +2,19 @@
  * Performs a forced recovery at the end of a run (PROTOCOL §4.7): always if the quorum is lost, and sometimes without need. It stops all
  * servers, runs the tool on the remaining disks, and checks the tool's claims.
  */
-import { present } from "../../src/base/assert.js";
-import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import type { Configuration } from "../../src/paxos/terms/configuration.js";
-import { type ReplicaId, UNASSIGNED } from "../../src/paxos/terms/ids.js";
-import { isQuorumOf } from "../../src/paxos/testing/invariants/configuration.js";
-import { checkNewLineage } from "../checkers/new-lineage.js";
-import { checkRecoveryClaims, checkRefusal } from "../checkers/recovery-claims.js";
-import { isWhole } from "../cluster/census.js";
-import { DIRECTORY } from "../cluster/machine.js";
-import type { Failure } from "../cluster/monitor.js";
-import { shuffled } from "../scenario/random.js";
-import { type FinishedRun, type OutsiderDisk, RecoveredRun } from "./recovered-run.js";
-import { type Bench, type Files, type Made, recoverOnBench } from "./workbench.js";
+import { present } from "../../src/base/assert.ts";
+import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
+import type { Configuration } from "../../src/paxos/terms/configuration.ts";
+import { type ReplicaId, UNASSIGNED } from "../../src/paxos/terms/ids.ts";
+import { isQuorumOf } from "../../src/paxos/testing/invariants/configuration.ts";
+import { checkNewLineage } from "../checkers/new-lineage.ts";
+import { checkRecoveryClaims, checkRefusal } from "../checkers/recovery-claims.ts";
+import { isWhole } from "../cluster/census.ts";
+import { DIRECTORY } from "../cluster/machine.ts";
+import type { Failure } from "../cluster/monitor.ts";
+import { shuffled } from "../scenario/random.ts";
+import { type FinishedRun, type OutsiderDisk, RecoveredRun } from "./recovered-run.ts";
+import { type Bench, type Files, type Made, recoverOnBench } from "./workbench.ts";
 
 /** Marks the machines of the old cluster, which never start again. */
 const SET_ASIDE = "set aside";

@@ -3,31 +3,31 @@
  * they are wiped and join. Nothing from their lineages may reach the new one.
  */
 
-import { present } from "../../src/base/assert.js";
-import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import type { Address } from "../../src/paxos/terms/ids.js";
-import { historyAfterRecovery } from "../../src/paxos/testing/invariants/cluster.js";
-import type { Operation } from "../../src/tools/common/linearizability/operation.js";
-import { levelIn } from "../checkers/levels.js";
-import { configurationBefore, logOfNewLineage, votersToBe } from "../checkers/new-lineage.js";
-import { OfOneLineage } from "../checkers/of-one-lineage.js";
-import { KinshipChecker } from "../checkers/paxos/kinship-checker.js";
-import { StateChecker } from "../checkers/store/states.js";
-import type { WitnessChecker } from "../checkers/store/witness.js";
-import { checkWholeRun, type Earlier } from "../checkers/whole-run.js";
-import { Cluster } from "../cluster/cluster.js";
-import { heal } from "../cluster/healing.js";
-import { givesVotes } from "../cluster/healing-goals.js";
-import { DIRECTORY } from "../cluster/machine.js";
-import type { Failure } from "../cluster/monitor.js";
-import { Nemesis } from "../cluster/nemesis.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import { type Observer, Violation } from "../observer.js";
-import { range, shuffled } from "../scenario/random.js";
-import { NEXT_LEVEL, type Scenario } from "../scenario/scenario.js";
-import { Clients, type World } from "../workload/clients.js";
-import { Tenants } from "../workload/tenants.js";
-import type { Files, Made } from "./workbench.js";
+import { present } from "../../src/base/assert.ts";
+import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
+import type { Address } from "../../src/paxos/terms/ids.ts";
+import { historyAfterRecovery } from "../../src/paxos/testing/invariants/cluster.ts";
+import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
+import { levelIn } from "../checkers/levels.ts";
+import { configurationBefore, logOfNewLineage, votersToBe } from "../checkers/new-lineage.ts";
+import { OfOneLineage } from "../checkers/of-one-lineage.ts";
+import { KinshipChecker } from "../checkers/paxos/kinship-checker.ts";
+import { StateChecker } from "../checkers/store/states.ts";
+import type { WitnessChecker } from "../checkers/store/witness.ts";
+import { checkWholeRun, type Earlier } from "../checkers/whole-run.ts";
+import { Cluster } from "../cluster/cluster.ts";
+import { heal } from "../cluster/healing.ts";
+import { givesVotes } from "../cluster/healing-goals.ts";
+import { DIRECTORY } from "../cluster/machine.ts";
+import type { Failure } from "../cluster/monitor.ts";
+import { Nemesis } from "../cluster/nemesis.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import { type Observer, Violation } from "../observer.ts";
+import { range, shuffled } from "../scenario/random.ts";
+import { NEXT_LEVEL, type Scenario } from "../scenario/scenario.ts";
+import { Clients, type World } from "../workload/clients.ts";
+import { Tenants } from "../workload/tenants.ts";
+import type { Files, Made } from "./workbench.ts";
 
 /** A run to recover from. Its `observers` are those that do not depend on a log. */
 export type FinishedRun = {

@@ -2,9 +2,9 @@
 /** Runs that end in a forced recovery go on from it, beside servers of the old lineage and of another recovery. */
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { runScenario } from "../run.js";
-import { drawScenario } from "../scenario/draw.js";
-import { drain } from "../testing/drain.js";
+import { runScenario } from "../run.ts";
+import { drawScenario } from "../scenario/draw.ts";
+import { drain } from "../testing/drain.ts";
 
 /** Seeds that lose a quorum for good, or recover without need. */
 const RECOVERING = [35, 60, 72];

@@ -1,16 +1,16 @@
 /** Each claim of `synod recover` that is false is noticed, on histories of three slots made by hand. Whole runs: recovery.slow.test.ts. */
 import { equal, ok, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { ZERO_HASH } from "../../src/base/hash64.js";
-import type { Merged } from "../../src/core/offline/merge.js";
-import { ballot } from "../../src/paxos/terms/ballot.js";
-import { type Batch, commandsBatch } from "../../src/paxos/terms/batch.js";
-import type { Configuration } from "../../src/paxos/terms/configuration.js";
-import { address, clusterId, diskId, replicaId, slot } from "../../src/paxos/terms/ids.js";
-import { applyRecord, type Durable, emptyDurable, type WalRecord } from "../../src/paxos/terms/record.js";
-import { checkApply, checkSynced, createHistory, type History, historyAfterRecovery } from "../../src/paxos/testing/invariants/cluster.js";
-import { checkNewLineage } from "../checkers/new-lineage.js";
-import { checkRecoveryClaims, checkRefusal, type SyncedState } from "../checkers/recovery-claims.js";
+import { ZERO_HASH } from "../../src/base/hash64.ts";
+import type { Merged } from "../../src/core/offline/merge.ts";
+import { ballot } from "../../src/paxos/terms/ballot.ts";
+import { type Batch, commandsBatch } from "../../src/paxos/terms/batch.ts";
+import type { Configuration } from "../../src/paxos/terms/configuration.ts";
+import { address, clusterId, diskId, replicaId, slot } from "../../src/paxos/terms/ids.ts";
+import { applyRecord, type Durable, emptyDurable, type WalRecord } from "../../src/paxos/terms/record.ts";
+import { checkApply, checkSynced, createHistory, type History, historyAfterRecovery } from "../../src/paxos/testing/invariants/cluster.ts";
+import { checkNewLineage } from "../checkers/new-lineage.ts";
+import { checkRecoveryClaims, checkRefusal, type SyncedState } from "../checkers/recovery-claims.ts";
 
 const A = replicaId(1);
 const B = replicaId(2);

@@ -2,25 +2,25 @@
  * Runs the production recovery tool on copies of the remaining directories. The power may fail, and the tool then runs again. It is a
  * violation if the tool hangs or changes its input.
  */
-import { present } from "../../src/base/assert.js";
-import { nextChance, nextInt, nextU32, type Prng, splitPrng } from "../../src/base/prng.js";
-import { prepareRecovery, type Recovery, RecoveryRefused } from "../../src/core/offline/forced-recovery.js";
-import type { Merged } from "../../src/core/offline/merge.js";
-import { recoveryReport } from "../../src/core/offline/recovery-report.js";
-import { restoreFounder } from "../../src/core/offline/restored-founder.js";
-import type { FileSystem } from "../../src/core/ports/file.js";
-import type { Random } from "../../src/core/ports/random.js";
-import { readDirectory } from "../../src/core/storage/directory/read-directory.js";
-import type { Address } from "../../src/paxos/terms/ids.js";
-import type { Durable } from "../../src/paxos/terms/record.js";
-import { MachineClock } from "../cluster/machine-clock.js";
-import { SimDisk } from "../disk/sim-disk.js";
-import { SimFileSystem } from "../disk/sim-file-system.js";
-import type { Engine } from "../engine/engine.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import { Host } from "../engine/host.js";
-import type { Tally } from "../engine/tally.js";
-import { Violation } from "../observer.js";
+import { present } from "../../src/base/assert.ts";
+import { nextChance, nextInt, nextU32, type Prng, splitPrng } from "../../src/base/prng.ts";
+import { prepareRecovery, type Recovery, RecoveryRefused } from "../../src/core/offline/forced-recovery.ts";
+import type { Merged } from "../../src/core/offline/merge.ts";
+import { recoveryReport } from "../../src/core/offline/recovery-report.ts";
+import { restoreFounder } from "../../src/core/offline/restored-founder.ts";
+import type { FileSystem } from "../../src/core/ports/file.ts";
+import type { Random } from "../../src/core/ports/random.ts";
+import { readDirectory } from "../../src/core/storage/directory/read-directory.ts";
+import type { Address } from "../../src/paxos/terms/ids.ts";
+import type { Durable } from "../../src/paxos/terms/record.ts";
+import { MachineClock } from "../cluster/machine-clock.ts";
+import { SimDisk } from "../disk/sim-disk.ts";
+import { SimFileSystem } from "../disk/sim-file-system.ts";
+import type { Engine } from "../engine/engine.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import { Host } from "../engine/host.ts";
+import type { Tally } from "../engine/tally.ts";
+import { Violation } from "../observer.ts";
 
 /** A wall clock that is set, in 2027: the tool takes the next revision from it. */
 const WALL_MICROS = 1_800_000_000_000_000;

@@ -1,5 +1,5 @@
 /** The addresses of simulated servers. Nothing really listens there. */
-import { type Address, address } from "../../src/paxos/terms/ids.js";
+import { type Address, address } from "../../src/paxos/terms/ids.ts";
 
 /** The Paxos port of server 0. */
 export const FIRST_PORT = 9000;

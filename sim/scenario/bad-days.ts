@@ -2,12 +2,12 @@
  * Named schedules for the bad days that operators meet, with a server's default timing. Under `majority`, servers fail and return in the
  * orders that block a cluster which has shrunk. Under any policy, disks, links or processes are slow for good.
  */
-import { nextInt, type Prng } from "../../src/base/prng.js";
-import type { Fault } from "./faults.js";
-import { only } from "./policies.js";
-import { pick, range, shuffled } from "./random.js";
-import type { Scenario, Settings, Slowness } from "./scenario.js";
-import { stepMs } from "./slowness.js";
+import { nextInt, type Prng } from "../../src/base/prng.ts";
+import type { Fault } from "./faults.ts";
+import { only } from "./policies.ts";
+import { pick, range, shuffled } from "./random.ts";
+import type { Scenario, Settings, Slowness } from "./scenario.ts";
+import { stepMs } from "./slowness.ts";
 
 type Plan = Partial<Omit<Scenario, "name" | "seed">>;
 type Schedule = (base: Scenario, prng: Prng) => Plan;

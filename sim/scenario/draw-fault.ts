@@ -1,10 +1,10 @@
 /** Draws one fault of a given kind: its time, length, target and strength. draw.ts chooses the kinds. */
-import { unreachable } from "../../src/base/assert.js";
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import type { Boundary } from "../engine/host.js";
-import { DISGUISES, type DiskFault, type Fault, type FaultKind, type Links, READDRESSINGS, type Victim } from "./faults.js";
-import type { Frame } from "./frame.js";
-import { pick, range, shuffled } from "./random.js";
+import { unreachable } from "../../src/base/assert.ts";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import type { Boundary } from "../engine/host.ts";
+import { DISGUISES, type DiskFault, type Fault, type FaultKind, type Links, READDRESSINGS, type Victim } from "./faults.ts";
+import type { Frame } from "./frame.ts";
+import { pick, range, shuffled } from "./random.ts";
 
 const BOUNDARIES: readonly (Boundary | null)[] = [
   null,

@@ -1,13 +1,13 @@
 /** Tests drawn scenarios over many seeds: they are repeatable, the core is a quorum of intact disks, and the rare shapes do occur. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { COVERAGE_SEEDS_MIN } from "../checkers/coverage.js";
-import { drawScenario } from "./draw.js";
-import { isDiskFault } from "./faults.js";
-import { modeOf, POLICY_MODES, policiesOf } from "./policies.js";
-import { SICK_NAME } from "./priorities.js";
-import { range } from "./random.js";
-import { SCHEDULE_NAMES } from "./schedules.js";
+import { COVERAGE_SEEDS_MIN } from "../checkers/coverage.ts";
+import { drawScenario } from "./draw.ts";
+import { isDiskFault } from "./faults.ts";
+import { modeOf, POLICY_MODES, policiesOf } from "./policies.ts";
+import { SICK_NAME } from "./priorities.ts";
+import { range } from "./random.ts";
+import { SCHEDULE_NAMES } from "./schedules.ts";
 
 const SEEDS = 1800;
 const DAMAGE: readonly string[] = ["wipe", "misdirect", "rot", "restoreOld"];

@@ -3,25 +3,25 @@
  * combinations their turn (swarm testing, Groce et al., ISSTA 2012).
  */
 
-import { present } from "../../src/base/assert.js";
-import { nextChance, nextInt, type Prng, seedPrng, splitPrng } from "../../src/base/prng.js";
-import { SESSIONS_MAX } from "../../src/core/kv/limits.js";
-import { drawFault } from "./draw-fault.js";
-import { FAULT_KINDS, type Fault, type FaultKind } from "./faults.js";
-import type { Frame } from "./frame.js";
-import { addLongLeases } from "./long-leases.js";
-import { addOldLog } from "./old-log.js";
-import { loseOneDisk } from "./one-disk.js";
-import { addOperator, OPERATOR_FAULTS, OPERATOR_MEMBERS } from "./operator.js";
-import { drawPolicies, modeOf, type PolicyMode } from "./policies.js";
-import { addPriorities, withSickPreferred } from "./priorities.js";
-import { pick, range, shuffled } from "./random.js";
-import type { Scenario, Settings, Speeds, Workload } from "./scenario.js";
-import { OLD_LEVELS } from "./scenario.js";
-import { badDayInTurn, scheduleInTurn } from "./schedules.js";
-import { drawStorm } from "./storm.js";
-import { addUpgrade } from "./upgrade.js";
-import { addVariety } from "./variety.js";
+import { present } from "../../src/base/assert.ts";
+import { nextChance, nextInt, type Prng, seedPrng, splitPrng } from "../../src/base/prng.ts";
+import { SESSIONS_MAX } from "../../src/core/kv/limits.ts";
+import { drawFault } from "./draw-fault.ts";
+import { FAULT_KINDS, type Fault, type FaultKind } from "./faults.ts";
+import type { Frame } from "./frame.ts";
+import { addLongLeases } from "./long-leases.ts";
+import { addOldLog } from "./old-log.ts";
+import { loseOneDisk } from "./one-disk.ts";
+import { addOperator, OPERATOR_FAULTS, OPERATOR_MEMBERS } from "./operator.ts";
+import { drawPolicies, modeOf, type PolicyMode } from "./policies.ts";
+import { addPriorities, withSickPreferred } from "./priorities.ts";
+import { pick, range, shuffled } from "./random.ts";
+import type { Scenario, Settings, Speeds, Workload } from "./scenario.ts";
+import { OLD_LEVELS } from "./scenario.ts";
+import { badDayInTurn, scheduleInTurn } from "./schedules.ts";
+import { drawStorm } from "./storm.ts";
+import { addUpgrade } from "./upgrade.ts";
+import { addVariety } from "./variety.ts";
 
 /** The parts that the caller fixes; the rest is drawn. */
 export type DrawOptions = {

@@ -2,7 +2,7 @@
  * Every fault that the simulator can inject, as plain values. A run's faults are listed before it begins, so that shrinking
  * can leave some out. Servers are numbered from 0.
  */
-import type { CrashPlan } from "../engine/host.js";
+import type { CrashPlan } from "../engine/host.ts";
 
 /** Every ordered pair of a server of `from` and another of `to`. */
 export type Links = { readonly from: readonly number[]; readonly to: readonly number[] };

@@ -1,8 +1,8 @@
 /** A named schedule for the lease rules of PROTOCOL §5.3: coordinators are replaced without knowing it. */
-import type { Prng } from "../../src/base/prng.js";
-import type { Fault } from "./faults.js";
-import { range, shuffled } from "./random.js";
-import type { Scenario } from "./scenario.js";
+import type { Prng } from "../../src/base/prng.ts";
+import type { Fault } from "./faults.ts";
+import { range, shuffled } from "./random.ts";
+import type { Scenario } from "./scenario.ts";
 
 type Plan = Pick<Scenario, "servers" | "durationMs" | "faults" | "core" | "left" | "settings" | "speeds" | "workload">;
 

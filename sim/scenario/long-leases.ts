@@ -1,10 +1,10 @@
 /** Adds holders of long leases to a scenario, and many changes of coordinator (PROTOCOL §5.3, rules L7 to L9). */
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import type { LeaseTiming } from "../../src/core/kv/leases/beats.js";
-import type { Fault } from "./faults.js";
-import { addOldLog } from "./old-log.js";
-import { range } from "./random.js";
-import type { Scenario } from "./scenario.js";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import type { LeaseTiming } from "../../src/core/kv/leases/beats.ts";
+import type { Fault } from "./faults.ts";
+import { addOldLog } from "./old-log.ts";
+import { range } from "./random.ts";
+import type { Scenario } from "./scenario.ts";
 
 /** A beat is much longer than the margin of rule L5, so that one beat too many ends a lease early. */
 const SCALED_TIMING: LeaseTiming = { longSeconds: 6, beatSeconds: 3 };

@@ -1,9 +1,9 @@
 /** Named schedules for membership changes (PROTOCOL §4). */
-import { nextInt, type Prng } from "../../src/base/prng.js";
-import type { Fault } from "./faults.js";
-import { only } from "./policies.js";
-import { pick, range, shuffled } from "./random.js";
-import type { Scenario, Settings } from "./scenario.js";
+import { nextInt, type Prng } from "../../src/base/prng.ts";
+import type { Fault } from "./faults.ts";
+import { only } from "./policies.ts";
+import { pick, range, shuffled } from "./random.ts";
+import type { Scenario, Settings } from "./scenario.ts";
 
 type Plan = Partial<Omit<Scenario, "name" | "seed">>;
 

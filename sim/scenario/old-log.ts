@@ -1,8 +1,8 @@
 /** Makes a scenario begin on an old release, which is stopped amid its work. The cluster must then rise by itself (PROTOCOL §4.10). */
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import type { Fault } from "./faults.js";
-import { pick, range, shuffled } from "./random.js";
-import { type OldLog, RISE_MOMENTS, type Scenario, STRIKE_KINDS, type Strike } from "./scenario.js";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import type { Fault } from "./faults.ts";
+import { pick, range, shuffled } from "./random.ts";
+import { type OldLog, RISE_MOMENTS, type Scenario, STRIKE_KINDS, type Strike } from "./scenario.ts";
 
 /** "old log": this build follows the old release at once. "old level": 0.8.0 follows it, and is replaced one server at a time. */
 export type OldLogKind = "old log" | "old level";

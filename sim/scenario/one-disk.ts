@@ -1,10 +1,10 @@
 /** A cluster with the default quorum shrinks amid faults, and loses one disk at any moment. It must lose nothing, and serve on. */
-import { nextInt, type Prng } from "../../src/base/prng.js";
-import { LIMITS } from "../../src/core/server/terms/config.js";
-import type { Fault } from "./faults.js";
-import { only } from "./policies.js";
-import { pick, range, shuffled } from "./random.js";
-import type { Scenario } from "./scenario.js";
+import { nextInt, type Prng } from "../../src/base/prng.ts";
+import { LIMITS } from "../../src/core/server/terms/config.ts";
+import type { Fault } from "./faults.ts";
+import { only } from "./policies.ts";
+import { pick, range, shuffled } from "./random.ts";
+import type { Scenario } from "./scenario.ts";
 
 /** `swarm` has at least three servers, and only faults that lose no disk. */
 export function loseOneDisk(prng: Prng, swarm: Scenario): Scenario {

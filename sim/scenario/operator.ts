@@ -1,10 +1,10 @@
 /** Draws what an operator does in a run: a few runbooks of the manual, in any order, amid the faults of a swarm. */
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import { SESSIONS_MAX } from "../../src/core/kv/limits.js";
-import type { Fault, FaultKind } from "./faults.js";
-import { modeOf, only } from "./policies.js";
-import { pick, range, shuffled } from "./random.js";
-import { RUNBOOKS, type Scenario } from "./scenario.js";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import { SESSIONS_MAX } from "../../src/core/kv/limits.ts";
+import type { Fault, FaultKind } from "./faults.ts";
+import { modeOf, only } from "./policies.ts";
+import { pick, range, shuffled } from "./random.ts";
+import { RUNBOOKS, type Scenario } from "./scenario.ts";
 
 /** The faults that lose no disk, and end with their window. Disks are the operator's to lose. */
 export const OPERATOR_FAULTS: readonly FaultKind[] = [

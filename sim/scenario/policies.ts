@@ -1,7 +1,7 @@
 /** Draws the servers' quorum policies: one for all, or one for each server and life. */
-import { nextInt, type Prng } from "../../src/base/prng.js";
-import { pick, range } from "./random.js";
-import type { Policies, Policy, Scenario } from "./scenario.js";
+import { nextInt, type Prng } from "../../src/base/prng.ts";
+import { pick, range } from "./random.ts";
+import type { Policies, Policy, Scenario } from "./scenario.ts";
 
 /** The values of --policy. mixed: the servers differ, and some change at a restart. */
 export const POLICY_MODES = ["shrinking", "majority", "mixed"] as const;

@@ -1,10 +1,10 @@
 /** Gives servers a `coordinator_priority`: in any scenario, or in a calm cluster whose preferred server is sick. */
-import { nextInt, type Prng } from "../../src/base/prng.js";
-import { ordinary } from "./bad-days.js";
-import type { Fault } from "./faults.js";
-import { only } from "./policies.js";
-import { pick, range, shuffled } from "./random.js";
-import type { Scenario } from "./scenario.js";
+import { nextInt, type Prng } from "../../src/base/prng.ts";
+import { ordinary } from "./bad-days.ts";
+import type { Fault } from "./faults.ts";
+import { only } from "./policies.ts";
+import { pick, range, shuffled } from "./random.ts";
+import type { Scenario } from "./scenario.ts";
 
 export const SICK_NAME = "a sick preferred server";
 const SICK_MS = 70_000;

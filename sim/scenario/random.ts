@@ -1,5 +1,5 @@
 /** Small draws that every part of a scenario is made with. All from a stream that the caller holds. */
-import { nextInt, type Prng } from "../../src/base/prng.js";
+import { nextInt, type Prng } from "../../src/base/prng.ts";
 
 /** One of `from`, which is not empty. */
 export function pick<T>(prng: Prng, from: readonly T[]): T {

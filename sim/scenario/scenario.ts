@@ -1,11 +1,11 @@
 /**
  * The complete description of a run: the same scenario gives the same run. It must hold only plain values, so that it can be saved as JSON.
  */
-import { TEST_LEVEL } from "../../src/base/levels.js";
-import type { LeaseTiming } from "../../src/core/kv/leases/beats.js";
-import type { QuorumPolicy } from "../../src/paxos/terms/configuration.js";
-import type { CrashPlan } from "../engine/host.js";
-import type { Fault } from "./faults.js";
+import { TEST_LEVEL } from "../../src/base/levels.ts";
+import type { LeaseTiming } from "../../src/core/kv/leases/beats.ts";
+import type { QuorumPolicy } from "../../src/paxos/terms/configuration.ts";
+import type { CrashPlan } from "../engine/host.ts";
+import type { Fault } from "./faults.ts";
 
 /**
  * The servers' settings, as in `ServerConfig`. Storage limits are tiny, so that new segments, snapshots and trimming happen all the time.

@@ -1,14 +1,14 @@
 /** Named schedules: hand-written cases that random faults meet too rarely. Each replaces the faults of a drawn scenario. */
-import { present } from "../../src/base/assert.js";
-import { nextInt, type Prng } from "../../src/base/prng.js";
-import type { Boundary } from "../engine/host.js";
-import { BAD_DAYS } from "./bad-days.js";
-import type { Fault } from "./faults.js";
-import { leasesHandedOn } from "./lease-schedule.js";
-import { MEMBER_SCHEDULES } from "./member-schedules.js";
-import { pick, range, shuffled } from "./random.js";
-import type { Scenario } from "./scenario.js";
-import { SHARP_SCHEDULES } from "./sharp-schedules.js";
+import { present } from "../../src/base/assert.ts";
+import { nextInt, type Prng } from "../../src/base/prng.ts";
+import type { Boundary } from "../engine/host.ts";
+import { BAD_DAYS } from "./bad-days.ts";
+import type { Fault } from "./faults.ts";
+import { leasesHandedOn } from "./lease-schedule.ts";
+import { MEMBER_SCHEDULES } from "./member-schedules.ts";
+import { pick, range, shuffled } from "./random.ts";
+import type { Scenario } from "./scenario.ts";
+import { SHARP_SCHEDULES } from "./sharp-schedules.ts";
 
 type Plan = Partial<
   Pick<Scenario, "servers" | "spares" | "durationMs" | "faults" | "held" | "core" | "left" | "settings" | "speeds" | "workload">

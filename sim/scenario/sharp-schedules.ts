@@ -1,9 +1,9 @@
 /** Named schedules that catch planted bugs which random faults met too rarely. */
-import { nextInt, type Prng } from "../../src/base/prng.js";
-import type { Fault } from "./faults.js";
-import { only } from "./policies.js";
-import { pick, range } from "./random.js";
-import type { Scenario } from "./scenario.js";
+import { nextInt, type Prng } from "../../src/base/prng.ts";
+import type { Fault } from "./faults.ts";
+import { only } from "./policies.ts";
+import { pick, range } from "./random.ts";
+import type { Scenario } from "./scenario.ts";
 
 type Plan = Partial<Omit<Scenario, "name" | "seed">>;
 

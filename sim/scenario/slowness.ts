@@ -1,5 +1,5 @@
 /** How much a run's lasting slowness may cost. Every time limit of a slow run grows by a multiple of it. */
-import type { Scenario, Slowness } from "./scenario.js";
+import type { Scenario, Slowness } from "./scenario.ts";
 
 /**
  * How often a write meets each kind: one sync, a round trip, its own and three other large values, and half a pause at each of its four

@@ -2,12 +2,12 @@
  * The storm mode: a few seconds with several faults in each, on a network that is bad throughout. An ordinary seed lets the cluster
  * recover between faults; a storm hits elections, catch-up and membership changes while they are under way.
  */
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import { drawFault } from "./draw-fault.js";
-import type { Fault, FaultKind } from "./faults.js";
-import type { Frame } from "./frame.js";
-import { pick, range } from "./random.js";
-import type { Scenario } from "./scenario.js";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import { drawFault } from "./draw-fault.ts";
+import type { Fault, FaultKind } from "./faults.ts";
+import type { Frame } from "./frame.ts";
+import { pick, range } from "./random.ts";
+import type { Scenario } from "./scenario.ts";
 
 /** The faults that come again and again. */
 const STRIKES: readonly FaultKind[] = [

@@ -1,8 +1,8 @@
 /** Turns a scenario into a rolling upgrade: servers change their builds at restarts, and an operator tries to finish amid the faults. */
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import type { Fault } from "./faults.js";
-import { pick, range } from "./random.js";
-import { NEXT_LEVEL, type Scenario, THIS_LEVEL } from "./scenario.js";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import type { Fault } from "./faults.ts";
+import { pick, range } from "./random.ts";
+import { NEXT_LEVEL, type Scenario, THIS_LEVEL } from "./scenario.ts";
 
 /** The builds change in this share of the time under faults. */
 const ROLLING_SHARE = 0.6;

@@ -1,7 +1,7 @@
 /** Gives some seeds tiny limits, rarer clients, one prevailing shape of request, or users beside the operator. */
-import { nextChance, nextU32, type Prng } from "../../src/base/prng.js";
-import { pick, range } from "./random.js";
-import type { Scenario, TinyLimits } from "./scenario.js";
+import { nextChance, nextU32, type Prng } from "../../src/base/prng.ts";
+import { pick, range } from "./random.ts";
+import type { Scenario, TinyLimits } from "./scenario.ts";
 
 /** The other scenarios are scripts, which count on their load and timing. */
 const UNSCRIPTED: readonly string[] = ["swarm", "storm", "rolling upgrade", "old log", "old level"];

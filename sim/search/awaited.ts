@@ -1,7 +1,7 @@
 /** The kinds of answer that a replica waits for. Only then can a handler take an old answer for a current one. */
-import type { ReplicaState } from "../../src/paxos/replica.js";
-import { UNASSIGNED } from "../../src/paxos/terms/ids.js";
-import type { Message } from "../../src/paxos/terms/message.js";
+import type { ReplicaState } from "../../src/paxos/replica.ts";
+import { UNASSIGNED } from "../../src/paxos/terms/ids.ts";
+import type { Message } from "../../src/paxos/terms/message.ts";
 
 type Test = (state: ReplicaState) => boolean;
 

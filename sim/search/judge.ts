@@ -2,13 +2,13 @@
  * Judges a schedule by harm alone: two values for a slot, different states at one slot, and stale reads. It sees what servers apply and
  * answer, and knows nothing of ballots or quorums. service.ts judges a healed cluster.
  */
-import type { Hash64 } from "../../src/base/hash64.js";
-import type { ReplicaState } from "../../src/paxos/replica.js";
-import type { Configuration } from "../../src/paxos/terms/configuration.js";
-import type { Effect } from "../../src/paxos/terms/effect.js";
-import type { Lineage } from "../../src/paxos/terms/ids.js";
-import type { ScriptedServer } from "../../src/paxos/testing/scripted-server.js";
-import { Violation } from "../observer.js";
+import type { Hash64 } from "../../src/base/hash64.ts";
+import type { ReplicaState } from "../../src/paxos/replica.ts";
+import type { Configuration } from "../../src/paxos/terms/configuration.ts";
+import type { Effect } from "../../src/paxos/terms/effect.ts";
+import type { Lineage } from "../../src/paxos/terms/ids.ts";
+import type { ScriptedServer } from "../../src/paxos/testing/scripted-server.ts";
+import { Violation } from "../observer.ts";
 
 /** A slot's value, and the state and configuration after it, at the first server that applied it. */
 export type Applied = { readonly digest: Hash64; readonly state: Hash64; readonly configuration: Configuration | undefined };

@@ -1,9 +1,9 @@
 /** Transcripts that need the search's own commands. The others are in src/paxos/testdata. */
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { present } from "../../src/base/assert.js";
-import { votes } from "../../src/paxos/replica.js";
-import { Schedule } from "./schedule.js";
+import { present } from "../../src/base/assert.ts";
+import { votes } from "../../src/paxos/replica.ts";
+import { Schedule } from "./schedule.ts";
 
 test("recover: founders that never got Genesis join the new lineage, and do not decide its first slot again", () => {
   const schedule = new Schedule();

@@ -7,20 +7,20 @@
  * - `serve`: all faults end, and the servers that run must serve if they have a quorum.
  * - `depart n2 n2 n1 pause=500`: after `serve`, these servers stop cleanly in turn, or start again. Under `shrinking` the others must go on.
  */
-import { assert, present } from "../../src/base/assert.js";
-import { mergeSurvivors } from "../../src/core/offline/merge.js";
-import { onlyVoter, recordsOfNewLife } from "../../src/core/offline/new-life.js";
-import type { ReplicaState } from "../../src/paxos/replica.js";
-import { configurationBatch } from "../../src/paxos/terms/batch.js";
-import { UNASSIGNED } from "../../src/paxos/terms/ids.js";
-import { applyRecord } from "../../src/paxos/terms/record.js";
-import type { ScriptedServer } from "../../src/paxos/testing/scripted-server.js";
-import { Runner } from "../../src/paxos/testing/transcript.js";
-import { type Filter, matches } from "../../src/paxos/testing/transcript-cluster.js";
-import { addressOf } from "../../src/paxos/testing/transcript-servers.js";
-import { filterOf, numberOf, parseWords } from "../../src/paxos/testing/transcript-words.js";
-import { Judge } from "./judge.js";
-import { demandService, depart } from "./service.js";
+import { assert, present } from "../../src/base/assert.ts";
+import { mergeSurvivors } from "../../src/core/offline/merge.ts";
+import { onlyVoter, recordsOfNewLife } from "../../src/core/offline/new-life.ts";
+import type { ReplicaState } from "../../src/paxos/replica.ts";
+import { configurationBatch } from "../../src/paxos/terms/batch.ts";
+import { UNASSIGNED } from "../../src/paxos/terms/ids.ts";
+import { applyRecord } from "../../src/paxos/terms/record.ts";
+import type { ScriptedServer } from "../../src/paxos/testing/scripted-server.ts";
+import { Runner } from "../../src/paxos/testing/transcript.ts";
+import { type Filter, matches } from "../../src/paxos/testing/transcript-cluster.ts";
+import { addressOf } from "../../src/paxos/testing/transcript-servers.ts";
+import { filterOf, numberOf, parseWords } from "../../src/paxos/testing/transcript-words.ts";
+import { Judge } from "./judge.ts";
+import { demandService, depart } from "./service.ts";
 
 export class Schedule {
   readonly commands: string[] = [];

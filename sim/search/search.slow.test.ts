@@ -1,11 +1,11 @@
 /** The search: fixed seeds do no harm and reach what the manual names, a schedule repeats from its commands, and planted bugs are found. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { ONLY_IN_FULL, SEED } from "../../src/base/testing/run-settings.js";
-import type { Message } from "../../src/paxos/terms/message.js";
-import { loadPlanter } from "../testing/planter.js";
-import { Schedule } from "./schedule.js";
-import * as real from "./search.js";
+import { ONLY_IN_FULL, SEED } from "../../src/base/testing/run-settings.ts";
+import type { Message } from "../../src/paxos/terms/message.ts";
+import { loadPlanter } from "../testing/planter.ts";
+import { Schedule } from "./schedule.ts";
+import * as real from "./search.ts";
 
 const FIXED_SEEDS = [1, 5, 45];
 

@@ -2,14 +2,14 @@
  * Searches the real `step` for schedules that do harm (docs/internals/simulator.md). It keeps a short schedule for each situation that it
  * has met, and extends those of the rarest. A seed counts schedules and never time, so it repeats on every machine.
  */
-import { nextChance, nextInt, type Prng, seedPrng } from "../../src/base/prng.js";
-import { Violation } from "../observer.js";
-import type { PolicyMode } from "../scenario/policies.js";
-import { pick, range } from "../scenario/random.js";
-import { savepoint } from "./savepoint.js";
-import { Schedule } from "./schedule.js";
-import { situationsOf } from "./situations.js";
-import { type Setup, Terms, THEMES } from "./terms.js";
+import { nextChance, nextInt, type Prng, seedPrng } from "../../src/base/prng.ts";
+import { Violation } from "../observer.ts";
+import type { PolicyMode } from "../scenario/policies.ts";
+import { pick, range } from "../scenario/random.ts";
+import { savepoint } from "./savepoint.ts";
+import { Schedule } from "./schedule.ts";
+import { situationsOf } from "./situations.ts";
+import { type Setup, Terms, THEMES } from "./terms.ts";
 
 export type SearchOptions = { readonly seed: number; readonly servers?: number | null; readonly policy?: PolicyMode | null };
 export type Harm = { readonly kind: string; readonly message: string };

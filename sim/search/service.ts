@@ -1,13 +1,13 @@
 /** Service after healing. Whether it is due follows from the servers' logs and disks, never from what a server says of its quorum. */
 
-import { utf8Encode } from "../../src/base/utf8.js";
-import { isNeeded, type ReplicaState, votes } from "../../src/paxos/replica.js";
-import { commandsBatch } from "../../src/paxos/terms/batch.js";
-import type { Configuration, RosterEntry } from "../../src/paxos/terms/configuration.js";
-import type { TranscriptCluster } from "../../src/paxos/testing/transcript-cluster.js";
-import { nameOf } from "../../src/paxos/testing/transcript-servers.js";
-import { Violation } from "../observer.js";
-import type { Judge } from "./judge.js";
+import { utf8Encode } from "../../src/base/utf8.ts";
+import { isNeeded, type ReplicaState, votes } from "../../src/paxos/replica.ts";
+import { commandsBatch } from "../../src/paxos/terms/batch.ts";
+import type { Configuration, RosterEntry } from "../../src/paxos/terms/configuration.ts";
+import type { TranscriptCluster } from "../../src/paxos/testing/transcript-cluster.ts";
+import { nameOf } from "../../src/paxos/testing/transcript-servers.ts";
+import { Violation } from "../observer.ts";
+import type { Judge } from "./judge.ts";
 
 /** Several times the longest timeout, which is 8 s for a source of entries. */
 const HEALING_MS = 60_000;

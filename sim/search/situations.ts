@@ -2,13 +2,13 @@
  * Names the situations that a cluster is in, so that the search can go on from rare ones. A situation is one replica's standing, alone or
  * beside one proposal that is undecided or has lost. It holds orders and never numbers, so there are few.
  */
-import type { ReplicaState } from "../../src/paxos/replica.js";
-import { type Ballot, compareBallots } from "../../src/paxos/terms/ballot.js";
-import { isQuorum } from "../../src/paxos/terms/configuration.js";
-import type { Slot } from "../../src/paxos/terms/ids.js";
-import type { AcceptedEntry } from "../../src/paxos/terms/record.js";
-import type { Applied } from "./judge.js";
-import type { Schedule } from "./schedule.js";
+import type { ReplicaState } from "../../src/paxos/replica.ts";
+import { type Ballot, compareBallots } from "../../src/paxos/terms/ballot.ts";
+import { isQuorum } from "../../src/paxos/terms/configuration.ts";
+import type { Slot } from "../../src/paxos/terms/ids.ts";
+import type { AcceptedEntry } from "../../src/paxos/terms/record.ts";
+import type { Applied } from "./judge.ts";
+import type { Schedule } from "./schedule.ts";
 
 type Proposal = AcceptedEntry & { readonly slot: Slot };
 /** `weight` is its share of the search. It is higher near harm. */

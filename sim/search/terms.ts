@@ -2,16 +2,16 @@
  * Draws a schedule in terms of office, since single random events almost never add up to an election. In a term the links change, servers
  * restart, old messages arrive, and one replica stands. It then writes, reads or changes the voters, and may lose its links or disk midway.
  */
-import { LEVEL_MAX } from "../../src/base/levels.js";
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import { PROMISE_PART_BYTES } from "../../src/paxos/safety/acceptor.js";
-import { type Filter, matches } from "../../src/paxos/testing/transcript-cluster.js";
-import { nameOf } from "../../src/paxos/testing/transcript-servers.js";
-import type { PolicyMode } from "../scenario/policies.js";
-import { pick, range, shuffled } from "../scenario/random.js";
-import { awaitedKinds } from "./awaited.js";
-import type { Schedule } from "./schedule.js";
-import { isQuorumAlone } from "./situations.js";
+import { LEVEL_MAX } from "../../src/base/levels.ts";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import { PROMISE_PART_BYTES } from "../../src/paxos/safety/acceptor.ts";
+import { type Filter, matches } from "../../src/paxos/testing/transcript-cluster.ts";
+import { nameOf } from "../../src/paxos/testing/transcript-servers.ts";
+import type { PolicyMode } from "../scenario/policies.ts";
+import { pick, range, shuffled } from "../scenario/random.ts";
+import { awaitedKinds } from "./awaited.ts";
+import type { Schedule } from "./schedule.ts";
+import { isQuorumAlone } from "./situations.ts";
 
 /** Every seed has elections, writes and restarts. It draws a few of these beside them, so that each pair gets a search of its own. */
 export const THEMES = ["changes", "reads", "bootstrap", "joins", "snapshots", "parts", "moves", "recovery", "stops"] as const;

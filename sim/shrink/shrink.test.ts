@@ -1,10 +1,10 @@
 /** Tests shrinking with made-up failures: the causes stay, everything else goes, and the budget holds. No cluster runs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Fault } from "../scenario/faults.js";
-import type { Scenario } from "../scenario/scenario.js";
-import { shrink } from "./shrink.js";
-import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "./simpler.js";
+import type { Fault } from "../scenario/faults.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { shrink } from "./shrink.ts";
+import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "./simpler.ts";
 
 const kill = (at: number, server: number): Fault => ({ kind: "kill", at, forMs: 800, server });
 const cut = (at: number, from: number, to: number): Fault => ({ kind: "cut", at, forMs: 2000, links: { from: [from], to: [to] } });

@@ -3,8 +3,8 @@
  * scenario that was not seen to fail.
  */
 import { asyncProperty, check, subarray } from "fast-check";
-import type { Scenario } from "../scenario/scenario.js";
-import { simplerScenarios } from "./simpler.js";
+import type { Scenario } from "../scenario/scenario.ts";
+import { simplerScenarios } from "./simpler.ts";
 
 /** When a scenario failed: microseconds of true time. */
 export type Failing = { readonly at: number };

@@ -1,8 +1,8 @@
 /** Proposes simpler variants of a scenario: fewer clients, keys or servers, ordinary settings, shorter faults. It must run none of them. */
-import { SESSIONS_MAX } from "../../src/core/kv/limits.js";
-import type { Fault, Links } from "../scenario/faults.js";
-import { modeOf, only } from "../scenario/policies.js";
-import type { Scenario, Settings, Speeds, Workload } from "../scenario/scenario.js";
+import { SESSIONS_MAX } from "../../src/core/kv/limits.ts";
+import type { Fault, Links } from "../scenario/faults.ts";
+import { modeOf, only } from "../scenario/policies.ts";
+import type { Scenario, Settings, Speeds, Workload } from "../scenario/scenario.ts";
 
 /** Ordinary settings, with limits so large that a short run trims nothing. */
 export const PLAIN_SETTINGS: Settings = {

@@ -1,5 +1,5 @@
 /** Planted bugs for tests: scripts/plant.js is JavaScript, and stands outside the sources. */
-import type * as simulator from "../simulator.js";
+import type * as simulator from "../simulator.ts";
 
 /** The exports of scripts/plant.js. */
 export type Planter = {

@@ -1,7 +1,7 @@
 /** The simulator's virtual time as a Clock for unit tests. It stands still until the test moves it, and never reads the real time. */
-import type { Clock, TimerHandle } from "../../src/core/ports/clock.js";
-import { Engine, MICROS_A_MILLI } from "../engine/engine.js";
-import { drain } from "./drain.js";
+import type { Clock, TimerHandle } from "../../src/core/ports/clock.ts";
+import { Engine, MICROS_A_MILLI } from "../engine/engine.ts";
+import { drain } from "./drain.ts";
 
 /** Starts at one second, because some code takes time 0 for "never". */
 export class TestClock implements Clock {

@@ -2,28 +2,28 @@
  * The simulator's cluster for tests that script one case by hand. It has no clients or faults of its own.
  * The protocol's invariants are checked as in any seed, and a violation fails the test.
  */
-import { present } from "../../src/base/assert.js";
-import { seedPrng } from "../../src/base/prng.js";
-import { utf8Decode, utf8Encode } from "../../src/base/utf8.js";
-import { LEASE_TIMING, type LeaseTiming } from "../../src/core/kv/leases/beats.js";
-import { newFound } from "../../src/core/kv/model.js";
-import type { Reply } from "../../src/core/kv/operations/reply.js";
-import type { Server } from "../../src/core/server/server.js";
-import type { ServerConfig } from "../../src/core/server/terms/config.js";
-import type { StoreError } from "../../src/core/server/terms/store-error.js";
-import type { Address } from "../../src/paxos/terms/ids.js";
-import type { Message } from "../../src/paxos/terms/message.js";
-import { ApiClient } from "../api/client.js";
-import { Cluster } from "../cluster/cluster.js";
-import type { Machine } from "../cluster/machine.js";
-import type { SimDisk } from "../disk/sim-disk.js";
-import { Engine, MICROS_A_MILLI } from "../engine/engine.js";
-import { Tally } from "../engine/tally.js";
-import type { Link } from "../network/link.js";
-import type { Observer } from "../observer.js";
-import type { Speeds } from "../scenario/scenario.js";
-import { PLAIN_SETTINGS } from "../shrink/simpler.js";
-import { drain } from "./drain.js";
+import { present } from "../../src/base/assert.ts";
+import { seedPrng } from "../../src/base/prng.ts";
+import { utf8Decode, utf8Encode } from "../../src/base/utf8.ts";
+import { LEASE_TIMING, type LeaseTiming } from "../../src/core/kv/leases/beats.ts";
+import { newFound } from "../../src/core/kv/model.ts";
+import type { Reply } from "../../src/core/kv/operations/reply.ts";
+import type { Server } from "../../src/core/server/server.ts";
+import type { ServerConfig } from "../../src/core/server/terms/config.ts";
+import type { StoreError } from "../../src/core/server/terms/store-error.ts";
+import type { Address } from "../../src/paxos/terms/ids.ts";
+import type { Message } from "../../src/paxos/terms/message.ts";
+import { ApiClient } from "../api/client.ts";
+import { Cluster } from "../cluster/cluster.ts";
+import type { Machine } from "../cluster/machine.ts";
+import type { SimDisk } from "../disk/sim-disk.ts";
+import { Engine, MICROS_A_MILLI } from "../engine/engine.ts";
+import { Tally } from "../engine/tally.ts";
+import type { Link } from "../network/link.ts";
+import type { Observer } from "../observer.ts";
+import type { Speeds } from "../scenario/scenario.ts";
+import { PLAIN_SETTINGS } from "../shrink/simpler.ts";
+import { drain } from "./drain.ts";
 
 /** How a request ended: its value or "ok", or an error's code, outcome and text. */
 export type Outcome = { readonly text: string; readonly error: StoreError | null };

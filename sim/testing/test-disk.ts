@@ -1,12 +1,12 @@
 /** The simulator's disk for unit tests. Operations take no time, so a test simply awaits them; everything else is SimDisk's. */
-import { seedPrng } from "../../src/base/prng.js";
-import type { FileSystem } from "../../src/core/ports/file.js";
-import { SimDisk } from "../disk/sim-disk.js";
-import { SimFileSystem } from "../disk/sim-file-system.js";
-import { Engine, type Scheduled } from "../engine/engine.js";
-import { Host } from "../engine/host.js";
-import { Tally } from "../engine/tally.js";
-import { drain } from "./drain.js";
+import { seedPrng } from "../../src/base/prng.ts";
+import type { FileSystem } from "../../src/core/ports/file.ts";
+import { SimDisk } from "../disk/sim-disk.ts";
+import { SimFileSystem } from "../disk/sim-file-system.ts";
+import { Engine, type Scheduled } from "../engine/engine.ts";
+import { Host } from "../engine/host.ts";
+import { Tally } from "../engine/tally.ts";
+import { drain } from "./drain.ts";
 
 class InstantEngine extends Engine {
   override after(_micros: number, work: () => void): Scheduled {

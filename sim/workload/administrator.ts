@@ -1,15 +1,15 @@
 /** An operator who holds the secret. It turns users on under running clients, and keeps changing their rights and passwords. */
 
-import { Auth } from "../../src/api/gen/etcd/rpc_pb.js";
-import { toBase64 } from "../../src/base/base64.js";
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import { utf8Encode } from "../../src/base/utf8.js";
-import { prefixEnd } from "../../src/core/kv/model.js";
-import type { ApiClient } from "../api/client.js";
-import { TENANT } from "../checkers/store/replay.js";
-import { simPasswordHash } from "../engine/crypto.js";
-import type { Users } from "../model/users.js";
-import { pick } from "../scenario/random.js";
+import { Auth } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { toBase64 } from "../../src/base/base64.ts";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import { utf8Encode } from "../../src/base/utf8.ts";
+import { prefixEnd } from "../../src/core/kv/model.ts";
+import type { ApiClient } from "../api/client.ts";
+import { TENANT } from "../checkers/store/replay.ts";
+import { simPasswordHash } from "../engine/crypto.ts";
+import type { Users } from "../model/users.ts";
+import { pick } from "../scenario/random.ts";
 
 /** Each user, with its role. */
 export const ROLES: ReadonlyMap<string, string> = new Map([

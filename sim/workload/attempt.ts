@@ -1,14 +1,14 @@
 /** One attempt of one request at one server, through etcd's API. It must never call a write failed unless the server has ruled it out. */
 import { base64Encode } from "@bufbuild/protobuf/wire";
-import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.js";
-import { errorText } from "../../src/core/kv/error.js";
-import type { OperationResult } from "../../src/core/kv/model.js";
-import { type Metadata, metadataGet } from "../../src/grpc/terms/metadata.js";
-import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
-import type { Operation } from "../../src/tools/common/linearizability/operation.js";
-import type { ApiClient, Failure, Options } from "../api/client.js";
-import { callKv, type Request } from "./kv-messages.js";
-import type { Part } from "./parts.js";
+import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.ts";
+import { errorText } from "../../src/core/kv/error.ts";
+import type { OperationResult } from "../../src/core/kv/model.ts";
+import { type Metadata, metadataGet } from "../../src/grpc/terms/metadata.ts";
+import { GRPC_STATUS } from "../../src/grpc/terms/status.ts";
+import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
+import type { ApiClient, Failure, Options } from "../api/client.ts";
+import { callKv, type Request } from "./kv-messages.ts";
+import type { Part } from "./parts.ts";
 
 /**
  * The outcome of an attempt.

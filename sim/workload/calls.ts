@@ -1,10 +1,10 @@
 /** Who makes each call of the clients' port. A new call falls to the explorer, and a batch of seeds fails unless it gets an answer. */
 import type { DescMethod } from "@bufbuild/protobuf";
-import { Admin } from "../../src/api/gen/admin_pb.js";
-import { Lock } from "../../src/api/gen/etcd/lock_pb.js";
-import { Auth, Cluster, KV, Lease, Watch } from "../../src/api/gen/etcd/rpc_pb.js";
-import { Trial } from "../../src/api/gen/trial_pb.js";
-import { FILES, SERVICE_NAMES } from "../../src/api/rpc/catalog.js";
+import { Admin } from "../../src/api/gen/admin_pb.ts";
+import { Lock } from "../../src/api/gen/etcd/lock_pb.ts";
+import { Auth, Cluster, KV, Lease, Watch } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { Trial } from "../../src/api/gen/trial_pb.ts";
+import { FILES, SERVICE_NAMES } from "../../src/api/rpc/catalog.ts";
 
 /** The calls that never succeed in a seed, each with the reason. */
 const EXCEPTIONS: ReadonlyMap<DescMethod, string> = new Map([

@@ -2,18 +2,18 @@
  * One client, with one request at a time, timeouts and retries. A write of unknown outcome is repeated only under its number in a
  * session. Without a session the retry is a new request with new values, so that no value is written twice.
  */
-import { assert } from "../../src/base/assert.js";
-import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import type { Metadata } from "../../src/grpc/terms/metadata.js";
-import type { Input, Operation } from "../../src/tools/common/linearizability/operation.js";
-import type { ApiClient, Options } from "../api/client.js";
-import type { Engine } from "../engine/engine.js";
-import { type Exchange, Violation } from "../observer.js";
-import type { Workload } from "../scenario/scenario.js";
-import { type Answer, attempt, operationsOf, register, type WriteNumber } from "./attempt.js";
-import type { Request } from "./kv-messages.js";
-import { type Key, type Part, partsAnswered, partsAsked } from "./parts.js";
-import { Requests } from "./requests.js";
+import { assert } from "../../src/base/assert.ts";
+import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
+import type { Metadata } from "../../src/grpc/terms/metadata.ts";
+import type { Input, Operation } from "../../src/tools/common/linearizability/operation.ts";
+import type { ApiClient, Options } from "../api/client.ts";
+import type { Engine } from "../engine/engine.ts";
+import { type Exchange, Violation } from "../observer.ts";
+import type { Workload } from "../scenario/scenario.ts";
+import { type Answer, attempt, operationsOf, register, type WriteNumber } from "./attempt.ts";
+import type { Request } from "./kv-messages.ts";
+import { type Key, type Part, partsAnswered, partsAsked } from "./parts.ts";
+import { Requests } from "./requests.ts";
 
 /** The pause before a try at another server: nobody hammers a server that is down. */
 const RETRY_MS = 10;

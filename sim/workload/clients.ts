@@ -2,17 +2,17 @@
  * The clients of a run: the workload, the writes that show that a healed server serves, and the last reads, which show that nothing was
  * lost. Every operation is told to the observers and kept in the history.
  */
-import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import type { Operation } from "../../src/tools/common/linearizability/operation.js";
-import { ApiClient, type Servers } from "../api/client.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import type { Tally } from "../engine/tally.js";
-import { type Exchange, type Observer, Violation } from "../observer.js";
-import type { Workload } from "../scenario/scenario.js";
-import { Client, type ClientContext } from "./client.js";
-import { History } from "./history.js";
-import type { Key } from "./parts.js";
-import { textBytes } from "./texts.js";
+import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
+import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
+import { ApiClient, type Servers } from "../api/client.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import type { Tally } from "../engine/tally.ts";
+import { type Exchange, type Observer, Violation } from "../observer.ts";
+import type { Workload } from "../scenario/scenario.ts";
+import { Client, type ClientContext } from "./client.ts";
+import { History } from "./history.ts";
+import type { Key } from "./parts.ts";
+import { textBytes } from "./texts.ts";
 
 /** The part of a cluster that clients use. */
 export interface World extends Servers {

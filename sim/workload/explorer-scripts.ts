@@ -1,26 +1,26 @@
 /** The explorer's requests, and the checks of their answers. A call without a script gets an empty request. */
 
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { Admin } from "../../src/api/gen/admin_pb.js";
-import { Clients } from "../../src/api/gen/clients_pb.js";
-import { Election, type LeaderResponse } from "../../src/api/gen/etcd/election_pb.js";
-import { ServerReflection } from "../../src/api/gen/etcd/reflection_pb.js";
-import { Auth, KV, Lease, Maintenance, Cluster as Members } from "../../src/api/gen/etcd/rpc_pb.js";
-import { Keyspace } from "../../src/api/gen/keyspace_pb.js";
-import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.js";
-import { Recording } from "../../src/api/gen/recording_pb.js";
-import { nextChance, nextInt, nextU32, type Prng } from "../../src/base/prng.js";
-import { utf8Encode } from "../../src/base/utf8.js";
-import { FIRST_KEY, OPEN_END, prefixEnd } from "../../src/core/kv/model.js";
-import { formatClusterId } from "../../src/paxos/terms/ids.js";
-import { type Method, revisionOf } from "../api/client.js";
-import { isEqual, show } from "../checkers/store/answers.js";
-import type { WitnessChecker } from "../checkers/store/witness.js";
-import type { Cluster } from "../cluster/cluster.js";
-import { nameOf } from "../model/versions.js";
-import { Violation } from "../observer.js";
-import { pick } from "../scenario/random.js";
-import { pairOf, rangeRequest, rangeResult } from "./kv-messages.js";
+import { Admin } from "../../src/api/gen/admin_pb.ts";
+import { Clients } from "../../src/api/gen/clients_pb.ts";
+import { Election, type LeaderResponse } from "../../src/api/gen/etcd/election_pb.ts";
+import { ServerReflection } from "../../src/api/gen/etcd/reflection_pb.ts";
+import { Auth, KV, Lease, Maintenance, Cluster as Members } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { Keyspace } from "../../src/api/gen/keyspace_pb.ts";
+import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.ts";
+import { Recording } from "../../src/api/gen/recording_pb.ts";
+import { nextChance, nextInt, nextU32, type Prng } from "../../src/base/prng.ts";
+import { utf8Encode } from "../../src/base/utf8.ts";
+import { FIRST_KEY, OPEN_END, prefixEnd } from "../../src/core/kv/model.ts";
+import { formatClusterId } from "../../src/paxos/terms/ids.ts";
+import { type Method, revisionOf } from "../api/client.ts";
+import { isEqual, show } from "../checkers/store/answers.ts";
+import type { WitnessChecker } from "../checkers/store/witness.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { nameOf } from "../model/versions.ts";
+import { Violation } from "../observer.ts";
+import { pick } from "../scenario/random.ts";
+import { pairOf, rangeRequest, rangeResult } from "./kv-messages.ts";
 
 export type Visit = {
   readonly cluster: Cluster;

@@ -1,14 +1,14 @@
 /** Makes the calls that no other client makes, at any server, several at a time. It gives some of them up, and reads some slowly. */
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
-import { ApiClient, type Method } from "../api/client.js";
-import type { WitnessChecker } from "../checkers/store/witness.js";
-import type { Cluster } from "../cluster/cluster.js";
-import { Violation } from "../observer.js";
-import { pick } from "../scenario/random.js";
-import { EXPLORED_CALLS } from "./calls.js";
-import { SCRIPTS, type Visit } from "./explorer-scripts.js";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import { GRPC_STATUS } from "../../src/grpc/terms/status.ts";
+import { ApiClient, type Method } from "../api/client.ts";
+import type { WitnessChecker } from "../checkers/store/witness.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { Violation } from "../observer.ts";
+import { pick } from "../scenario/random.ts";
+import { EXPLORED_CALLS } from "./calls.ts";
+import { SCRIPTS, type Visit } from "./explorer-scripts.ts";
 
 const DEADLINE_MS = 1500;
 const CANCEL_CHANCE = 0.15;

@@ -4,18 +4,18 @@
  */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { seedPrng } from "../../src/base/prng.js";
-import { type LeaseId, revision } from "../../src/core/kv/model.js";
-import type { Command } from "../../src/core/kv/operations/command.js";
-import type { LeaseWaiter } from "../../src/core/server/lease/lease-calls.js";
-import type { WriteWaiter } from "../../src/core/server/requests/write.js";
-import { LeaseChecker } from "../checkers/store/leases.js";
-import { Replay } from "../checkers/store/replay.js";
-import type { Cluster } from "../cluster/cluster.js";
-import { Engine } from "../engine/engine.js";
-import { Tally } from "../engine/tally.js";
-import { drain } from "../testing/drain.js";
-import { Holders } from "./holders.js";
+import { seedPrng } from "../../src/base/prng.ts";
+import { type LeaseId, revision } from "../../src/core/kv/model.ts";
+import type { Command } from "../../src/core/kv/operations/command.ts";
+import type { LeaseWaiter } from "../../src/core/server/lease/lease-calls.ts";
+import type { WriteWaiter } from "../../src/core/server/requests/write.ts";
+import { LeaseChecker } from "../checkers/store/leases.ts";
+import { Replay } from "../checkers/store/replay.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { Engine } from "../engine/engine.ts";
+import { Tally } from "../engine/tally.ts";
+import { drain } from "../testing/drain.ts";
+import { Holders } from "./holders.ts";
 
 /** Every answer takes so long, which is less than any holder waits. */
 const LATE_MICROS = 250_000;

@@ -2,20 +2,20 @@
  * Clients that hold leases and take locks, and report to the lease checker. Each counts its lease from the first sending of the answered
  * request, on a clock up to 1 % off, and stops relying on it 2 % early (PROTOCOL §5.3, rule L5).
  */
-import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import type { LeaseTiming } from "../../src/core/kv/leases/beats.js";
-import { type LeaseId, leaseId } from "../../src/core/kv/model.js";
-import { END_LATE_MS, END_LATE_SHARE } from "../../src/core/server/lease/lease-clock.js";
-import { ApiClient } from "../api/client.js";
-import { LeaseChecker } from "../checkers/store/leases.js";
-import { LOCK, type Replay } from "../checkers/store/replay.js";
-import type { Cluster } from "../cluster/cluster.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import { Violation } from "../observer.js";
-import { pick } from "../scenario/random.js";
-import type { Scenario } from "../scenario/scenario.js";
-import { EtcdLeases, type LeaseCalls, type Visit } from "./lease-calls.js";
-import { ShortLeases } from "./short-leases.js";
+import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
+import type { LeaseTiming } from "../../src/core/kv/leases/beats.ts";
+import { type LeaseId, leaseId } from "../../src/core/kv/model.ts";
+import { END_LATE_MS, END_LATE_SHARE } from "../../src/core/server/lease/lease-clock.ts";
+import { ApiClient } from "../api/client.ts";
+import { LeaseChecker } from "../checkers/store/leases.ts";
+import { LOCK, type Replay } from "../checkers/store/replay.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import { Violation } from "../observer.ts";
+import { pick } from "../scenario/random.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { EtcdLeases, type LeaseCalls, type Visit } from "./lease-calls.ts";
+import { ShortLeases } from "./short-leases.ts";
 
 const MICROS_A_SECOND = 1_000_000;
 const MILLION = 1_000_000;

@@ -3,22 +3,22 @@
  * from there, and a compactor. Every answer is checked against the log, and so is the cache at each revision that it claims to have.
  */
 
-import { KV, Watch, type WatchResponse } from "../../src/api/gen/etcd/rpc_pb.js";
-import { concatBytes } from "../../src/base/bytes.js";
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import { utf8Encode } from "../../src/base/utf8.js";
-import { type Operation, type OperationResult, type Pair, prefixEnd } from "../../src/core/kv/model.js";
-import type { Metadata } from "../../src/grpc/terms/metadata.js";
-import { ApiClient, type Options, revisionOf } from "../api/client.js";
-import { isEqual, show } from "../checkers/store/answers.js";
-import { demandExact, demandProgress, type WatchPosition } from "../checkers/store/watches.js";
-import type { WitnessChecker } from "../checkers/store/witness.js";
-import type { Cluster } from "../cluster/cluster.js";
-import { nameOf } from "../model/versions.js";
-import { Violation } from "../observer.js";
-import { attempt } from "./attempt.js";
-import { textBytes } from "./texts.js";
-import { eventOf } from "./watch-client.js";
+import { KV, Watch, type WatchResponse } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { concatBytes } from "../../src/base/bytes.ts";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import { utf8Encode } from "../../src/base/utf8.ts";
+import { type Operation, type OperationResult, type Pair, prefixEnd } from "../../src/core/kv/model.ts";
+import type { Metadata } from "../../src/grpc/terms/metadata.ts";
+import { ApiClient, type Options, revisionOf } from "../api/client.ts";
+import { isEqual, show } from "../checkers/store/answers.ts";
+import { demandExact, demandProgress, type WatchPosition } from "../checkers/store/watches.ts";
+import type { WitnessChecker } from "../checkers/store/witness.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { nameOf } from "../model/versions.ts";
+import { Violation } from "../observer.ts";
+import { attempt } from "./attempt.ts";
+import { textBytes } from "./texts.ts";
+import { eventOf } from "./watch-client.ts";
 
 const PREFIX = "/registry/pods/";
 const PODS = { key: utf8Encode(PREFIX), rangeEnd: prefixEnd(utf8Encode(PREFIX)) };

@@ -1,9 +1,9 @@
 /** Turns the operations of the store's data model into calls of etcd's KV service, and the responses back, by the generated code. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { KeyValue } from "../../src/api/gen/etcd/data_pb.js";
-import * as wire from "../../src/api/gen/etcd/rpc_pb.js";
-import { present } from "../../src/base/assert.js";
-import { EMPTY_BYTES } from "../../src/base/bytes.js";
+import type { KeyValue } from "../../src/api/gen/etcd/data_pb.ts";
+import * as wire from "../../src/api/gen/etcd/rpc_pb.ts";
+import { present } from "../../src/base/assert.ts";
+import { EMPTY_BYTES } from "../../src/base/bytes.ts";
 import {
   type Compare,
   leaseId,
@@ -13,8 +13,8 @@ import {
   type RangeRequest,
   revision,
   type TxnRequest,
-} from "../../src/core/kv/model.js";
-import { type ApiClient, type Options, type Result, revisionOf } from "../api/client.js";
+} from "../../src/core/kv/model.ts";
+import { type ApiClient, type Options, type Result, revisionOf } from "../api/client.ts";
 
 /** `isStale`: its ranges are serializable. */
 export type Request = { readonly operation: Operation; readonly isStale?: boolean };

@@ -1,16 +1,16 @@
 /** The calls of a lease's holder, through etcd's Lease and Lock services. Each result is undefined if no answer of use came in time. */
 
-import { Lock } from "../../src/api/gen/etcd/lock_pb.js";
-import { Lease, type LeaseKeepAliveResponse } from "../../src/api/gen/etcd/rpc_pb.js";
-import { utf8Encode } from "../../src/base/utf8.js";
-import { errorText } from "../../src/core/kv/error.js";
-import { type LeaseId, prefixEnd } from "../../src/core/kv/model.js";
-import { type ApiClient, revisionOf, type Stream } from "../api/client.js";
-import { isEqual, show } from "../checkers/store/answers.js";
-import type { Replay } from "../checkers/store/replay.js";
-import { Violation } from "../observer.js";
-import { callKv } from "./kv-messages.js";
-import { labelOf } from "./texts.js";
+import { Lock } from "../../src/api/gen/etcd/lock_pb.ts";
+import { Lease, type LeaseKeepAliveResponse } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { utf8Encode } from "../../src/base/utf8.ts";
+import { errorText } from "../../src/core/kv/error.ts";
+import { type LeaseId, prefixEnd } from "../../src/core/kv/model.ts";
+import { type ApiClient, revisionOf, type Stream } from "../api/client.ts";
+import { isEqual, show } from "../checkers/store/answers.ts";
+import type { Replay } from "../checkers/store/replay.ts";
+import { Violation } from "../observer.ts";
+import { callKv } from "./kv-messages.ts";
+import { labelOf } from "./texts.ts";
 
 /** The server to ask, and how long to wait for it. */
 export type Visit = { readonly server: number; readonly waitMs: number };

@@ -2,11 +2,11 @@
  * Splits a request into its parts: one operation of the history for each key that it writes or reads. The parts share the request's times
  * and revision, so ranges and transactions stand in the same history as single operations. A read of the past has no parts.
  */
-import { compareBytes, equalBytes } from "../../src/base/bytes.js";
-import type { DeleteRangeRequest, Operation, OperationResult, RangeRequest, RangeResult } from "../../src/core/kv/model.js";
-import type { Input, Output } from "../../src/tools/common/linearizability/operation.js";
-import type { Request } from "./kv-messages.js";
-import { labelOf } from "./texts.js";
+import { compareBytes, equalBytes } from "../../src/base/bytes.ts";
+import type { DeleteRangeRequest, Operation, OperationResult, RangeRequest, RangeResult } from "../../src/core/kv/model.ts";
+import type { Input, Output } from "../../src/tools/common/linearizability/operation.ts";
+import type { Request } from "./kv-messages.ts";
+import { labelOf } from "./texts.ts";
 
 /** A key of the workload. */
 export type Key = { readonly name: string; readonly bytes: Uint8Array };

@@ -1,12 +1,12 @@
 /** Checks that a long lease ends on time in a healed cluster, although the coordinator changes more often than there are beats. */
-import { MICROS_A_MILLI, MICROS_A_SECOND } from "../../src/base/time.js";
-import { leaseId } from "../../src/core/kv/model.js";
-import { END_LATE_MS, END_LATE_SHARE } from "../../src/core/server/lease/lease-clock.js";
-import type { Cluster } from "../cluster/cluster.js";
-import { seconds } from "../narrate/words.js";
-import { Violation } from "../observer.js";
-import type { Scenario } from "../scenario/scenario.js";
-import { ShortLeases } from "./short-leases.js";
+import { MICROS_A_MILLI, MICROS_A_SECOND } from "../../src/base/time.ts";
+import { leaseId } from "../../src/core/kv/model.ts";
+import { END_LATE_MS, END_LATE_SHARE } from "../../src/core/server/lease/lease-clock.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { seconds } from "../narrate/words.ts";
+import { Violation } from "../observer.ts";
+import type { Scenario } from "../scenario/scenario.ts";
+import { ShortLeases } from "./short-leases.ts";
 
 /** No holder uses this id. */
 const LEASE = leaseId(1n);

@@ -1,11 +1,11 @@
 /** Draws the requests of one client. Most name one key; the others are ranges and transactions with the options of etcd's API. */
-import { nextChance, nextInt, type Prng, seedPrng } from "../../src/base/prng.js";
-import { type Compare, type Operation, type PutOperation, prefixEnd, type RangeOperation } from "../../src/core/kv/model.js";
-import type { Input } from "../../src/tools/common/linearizability/operation.js";
-import { pick } from "../scenario/random.js";
-import type { Request } from "./kv-messages.js";
-import type { Key, Part } from "./parts.js";
-import { textBytes } from "./texts.js";
+import { nextChance, nextInt, type Prng, seedPrng } from "../../src/base/prng.ts";
+import { type Compare, type Operation, type PutOperation, prefixEnd, type RangeOperation } from "../../src/core/kv/model.ts";
+import type { Input } from "../../src/tools/common/linearizability/operation.ts";
+import { pick } from "../scenario/random.ts";
+import type { Request } from "./kv-messages.ts";
+import type { Key, Part } from "./parts.ts";
+import { textBytes } from "./texts.ts";
 
 /** The share of requests that do more than get, put, delete or swap one key. */
 const RICH_CHANCE = 0.2;

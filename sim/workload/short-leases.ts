@@ -2,13 +2,13 @@
  * The calls of a lease's holder, made in the server's process and past its API. The API lengthens a lease until it outlasts an election,
  * which would hide a broken rule of PROTOCOL §5.3 from all but the rarest runs.
  */
-import type { LeaseId } from "../../src/core/kv/model.js";
-import type { Command } from "../../src/core/kv/operations/command.js";
-import type { Reply } from "../../src/core/kv/operations/reply.js";
-import type { Server } from "../../src/core/server/server.js";
-import type { Cluster } from "../cluster/cluster.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import { creation, type LeaseCalls, type Visit } from "./lease-calls.js";
+import type { LeaseId } from "../../src/core/kv/model.ts";
+import type { Command } from "../../src/core/kv/operations/command.ts";
+import type { Reply } from "../../src/core/kv/operations/reply.ts";
+import type { Server } from "../../src/core/server/server.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import { creation, type LeaseCalls, type Visit } from "./lease-calls.ts";
 
 type World = Pick<Cluster, "engine" | "machines" | "server" | "caller">;
 type Waiter<T> = { readonly deadline: number; readonly done: (answer: T) => void; readonly fail: () => void };

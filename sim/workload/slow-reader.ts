@@ -1,14 +1,14 @@
 /** Stops reading a range or a snapshot at one server, while it overwrites a key with more than a tiny memory holds. Then it reads on. */
 
-import { KV, Maintenance, type RangeResponse } from "../../src/api/gen/etcd/rpc_pb.js";
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import { utf8Encode } from "../../src/base/utf8.js";
-import { FIRST_KEY, OPEN_END } from "../../src/core/kv/model.js";
-import { ApiClient, type Failure, type Stream } from "../api/client.js";
-import type { WitnessChecker } from "../checkers/store/witness.js";
-import type { Cluster } from "../cluster/cluster.js";
-import { pick } from "../scenario/random.js";
-import { rangeRequest, rangeResult } from "./kv-messages.js";
+import { KV, Maintenance, type RangeResponse } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import { utf8Encode } from "../../src/base/utf8.ts";
+import { FIRST_KEY, OPEN_END } from "../../src/core/kv/model.ts";
+import { ApiClient, type Failure, type Stream } from "../api/client.ts";
+import type { WitnessChecker } from "../checkers/store/witness.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { pick } from "../scenario/random.ts";
+import { rangeRequest, rangeResult } from "./kv-messages.ts";
 
 const KEY = utf8Encode("/ballast");
 const VALUE = utf8Encode("b".repeat(4000));

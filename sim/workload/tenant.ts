@@ -3,32 +3,32 @@
  * have ended, and without any, so that the checks see what a server makes of them.
  */
 
-import { Admin } from "../../src/api/gen/admin_pb.js";
-import { Lock } from "../../src/api/gen/etcd/lock_pb.js";
-import { Auth, Lease, Watch } from "../../src/api/gen/etcd/rpc_pb.js";
-import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.js";
-import { toBase64 } from "../../src/base/base64.js";
-import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import { utf8Encode } from "../../src/base/utf8.js";
-import { errorText } from "../../src/core/kv/error.js";
-import { leaseId, type Operation, type OperationResult, prefixEnd } from "../../src/core/kv/model.js";
-import type { Command } from "../../src/core/kv/operations/command.js";
-import type { Metadata } from "../../src/grpc/terms/metadata.js";
-import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
-import { type ApiClient, type Failure, type Options, type Result, revisionOf } from "../api/client.js";
-import { demandAnswer, show } from "../checkers/store/answers.js";
-import { type Replay, TENANT } from "../checkers/store/replay.js";
-import type { Asking, Proof, Right, RightsChecker } from "../checkers/store/rights.js";
-import { simPasswordHash } from "../engine/crypto.js";
-import type { Tally } from "../engine/tally.js";
-import { nameOf } from "../model/versions.js";
-import { Violation } from "../observer.js";
-import { pick } from "../scenario/random.js";
-import { DEADLINE_MS, KEYS, PASSWORDS, ROLES } from "./administrator.js";
-import { callKv, type Request } from "./kv-messages.js";
-import { partsAnswered, partsAsked } from "./parts.js";
-import { Requests } from "./requests.js";
-import { labelOf } from "./texts.js";
+import { Admin } from "../../src/api/gen/admin_pb.ts";
+import { Lock } from "../../src/api/gen/etcd/lock_pb.ts";
+import { Auth, Lease, Watch } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.ts";
+import { toBase64 } from "../../src/base/base64.ts";
+import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
+import { utf8Encode } from "../../src/base/utf8.ts";
+import { errorText } from "../../src/core/kv/error.ts";
+import { leaseId, type Operation, type OperationResult, prefixEnd } from "../../src/core/kv/model.ts";
+import type { Command } from "../../src/core/kv/operations/command.ts";
+import type { Metadata } from "../../src/grpc/terms/metadata.ts";
+import { GRPC_STATUS } from "../../src/grpc/terms/status.ts";
+import { type ApiClient, type Failure, type Options, type Result, revisionOf } from "../api/client.ts";
+import { demandAnswer, show } from "../checkers/store/answers.ts";
+import { type Replay, TENANT } from "../checkers/store/replay.ts";
+import type { Asking, Proof, Right, RightsChecker } from "../checkers/store/rights.ts";
+import { simPasswordHash } from "../engine/crypto.ts";
+import type { Tally } from "../engine/tally.ts";
+import { nameOf } from "../model/versions.ts";
+import { Violation } from "../observer.ts";
+import { pick } from "../scenario/random.ts";
+import { DEADLINE_MS, KEYS, PASSWORDS, ROLES } from "./administrator.ts";
+import { callKv, type Request } from "./kv-messages.ts";
+import { partsAnswered, partsAsked } from "./parts.ts";
+import { Requests } from "./requests.ts";
+import { labelOf } from "./texts.ts";
 
 const PAUSE_MS = 150;
 const NAMED_KEYS = KEYS.map((bytes) => ({ name: nameOf(bytes), bytes }));

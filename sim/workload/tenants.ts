@@ -1,22 +1,22 @@
 /** Runs the users of one cluster and their administrator, and feeds the checks of rights and of the audit log. */
-import { nextInt, type Prng, splitPrng } from "../../src/base/prng.js";
-import type { KvStore } from "../../src/core/kv/kv-store.js";
-import type { Command } from "../../src/core/kv/operations/command.js";
-import type { Reply } from "../../src/core/kv/operations/reply.js";
-import type { Event } from "../../src/paxos/terms/effect.js";
-import { ApiClient, PLAIN_CALLER } from "../api/client.js";
-import { AuditChecker, AuditTrail } from "../checkers/store/audit.js";
-import type { Replay } from "../checkers/store/replay.js";
-import { type Asking, type Proof, RightsChecker } from "../checkers/store/rights.js";
-import type { Cluster } from "../cluster/cluster.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import type { Tally } from "../engine/tally.js";
-import type { Origin } from "../model/model.js";
-import { type Observer, Violation } from "../observer.js";
-import { pick } from "../scenario/random.js";
-import type { UsersScenario } from "../scenario/scenario.js";
-import { administer, changePassword, ROLES } from "./administrator.js";
-import { firstValueOf, type Setting, Tenant, type Write } from "./tenant.js";
+import { nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
+import type { KvStore } from "../../src/core/kv/kv-store.ts";
+import type { Command } from "../../src/core/kv/operations/command.ts";
+import type { Reply } from "../../src/core/kv/operations/reply.ts";
+import type { Event } from "../../src/paxos/terms/effect.ts";
+import { ApiClient, PLAIN_CALLER } from "../api/client.ts";
+import { AuditChecker, AuditTrail } from "../checkers/store/audit.ts";
+import type { Replay } from "../checkers/store/replay.ts";
+import { type Asking, type Proof, RightsChecker } from "../checkers/store/rights.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import type { Tally } from "../engine/tally.ts";
+import type { Origin } from "../model/model.ts";
+import { type Observer, Violation } from "../observer.ts";
+import { pick } from "../scenario/random.ts";
+import type { UsersScenario } from "../scenario/scenario.ts";
+import { administer, changePassword, ROLES } from "./administrator.ts";
+import { firstValueOf, type Setting, Tenant, type Write } from "./tenant.ts";
 
 /** The mean pause of the administrator. */
 const ADMINISTER_MS = 250;

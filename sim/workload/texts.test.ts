@@ -1,9 +1,9 @@
 /** Texts with filler: read back as written, and any byte that is wrong, missing or too many is noticed. */
 import { equal, match, notEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { concatBytes } from "../../src/base/bytes.js";
-import { utf8Encode } from "../../src/base/utf8.js";
-import { labelOf, textBytes } from "./texts.js";
+import { concatBytes } from "../../src/base/bytes.ts";
+import { utf8Encode } from "../../src/base/utf8.ts";
+import { labelOf, textBytes } from "./texts.ts";
 
 test("a label is read back from bytes of every length, which are about as long as asked for", () => {
   for (const length of [0, 4, 5, 8, 9, 12, 40, 300, 3000, 12_345]) {

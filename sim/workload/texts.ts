@@ -2,7 +2,7 @@
  * Keys and values as bytes: a short label that people and checkers use, and filler that makes it as long as the workload wants. The
  * filler follows from the label and compresses to nothing, so that a byte that came from somewhere else is noticed when it is read.
  */
-import { toHex } from "../../src/base/bytes.js";
+import { toHex } from "../../src/base/bytes.ts";
 
 const MARK = 0x7e; // "~": between label, length of the filler and filler
 const DIGIT_ZERO = 0x30;

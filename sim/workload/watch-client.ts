@@ -3,26 +3,26 @@
  * stalls, changes servers, cancels watchers and requests progress. Every response is checked against the log.
  */
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { Event_EventType, type Event as WireEvent } from "../../src/api/gen/etcd/data_pb.js";
+import { Event_EventType, type Event as WireEvent } from "../../src/api/gen/etcd/data_pb.ts";
 import {
   WatchCreateRequest_FilterType as Filter,
   Watch,
   type WatchRequestSchema,
   type WatchResponse,
-} from "../../src/api/gen/etcd/rpc_pb.js";
-import { EMPTY_BYTES } from "../../src/base/bytes.js";
-import { nextChance, nextInt, type Prng } from "../../src/base/prng.js";
-import { type HistoryEvent, OPEN_END, prefixEnd } from "../../src/core/kv/model.js";
-import { ApiClient, demandShown, revisionOf, type Stream } from "../api/client.js";
-import type { Replay } from "../checkers/store/replay.js";
-import { demandExact, demandProgress, type WatchPosition } from "../checkers/store/watches.js";
-import type { Cluster } from "../cluster/cluster.js";
-import type { Keys } from "../model/versions.js";
-import { Violation } from "../observer.js";
-import { pick } from "../scenario/random.js";
-import { pairOf } from "./kv-messages.js";
-import type { Key } from "./parts.js";
-import { textBytes } from "./texts.js";
+} from "../../src/api/gen/etcd/rpc_pb.ts";
+import { EMPTY_BYTES } from "../../src/base/bytes.ts";
+import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import { type HistoryEvent, OPEN_END, prefixEnd } from "../../src/core/kv/model.ts";
+import { ApiClient, demandShown, revisionOf, type Stream } from "../api/client.ts";
+import type { Replay } from "../checkers/store/replay.ts";
+import { demandExact, demandProgress, type WatchPosition } from "../checkers/store/watches.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { Keys } from "../model/versions.ts";
+import { Violation } from "../observer.ts";
+import { pick } from "../scenario/random.ts";
+import { pairOf } from "./kv-messages.ts";
+import type { Key } from "./parts.ts";
+import { textBytes } from "./texts.ts";
 
 /** The mean time between two of its decisions, and its longest stall. */
 const LOOK_MICROS = 200_000;

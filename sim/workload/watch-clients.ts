@@ -1,8 +1,8 @@
 /** The watch clients of a run, and the check that each has received everything in the end. */
-import { type Prng, splitPrng } from "../../src/base/prng.js";
-import { MICROS_A_MILLI } from "../engine/engine.js";
-import { Violation } from "../observer.js";
-import { SimWatchClient, type WatchContext } from "./watch-client.js";
+import { type Prng, splitPrng } from "../../src/base/prng.ts";
+import { MICROS_A_MILLI } from "../engine/engine.ts";
+import { Violation } from "../observer.ts";
+import { SimWatchClient, type WatchContext } from "./watch-client.ts";
 
 /** The watchers on the stream of each client. */
 const WATCHERS = [1, 2];

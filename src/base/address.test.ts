@@ -11,7 +11,7 @@ import {
   splitAddress,
   splitAddresses,
   urlOf,
-} from "./address.js";
+} from "./address.ts";
 
 const GOOD: ReadonlyArray<readonly [text: string, host: string, port: number, canonical: string]> = [
   ["127.0.0.1:9000", "127.0.0.1", 9000, "127.0.0.1:9000"],

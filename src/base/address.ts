@@ -3,8 +3,8 @@
  * or open a socket.
  */
 
-import { BETWEEN_ADDRESSES, withoutLogin } from "./passwords.js";
-import { utf8Encode } from "./utf8.js";
+import { BETWEEN_ADDRESSES, withoutLogin } from "./passwords.ts";
+import { utf8Encode } from "./utf8.ts";
 
 declare const URL: { new (text: string): { readonly hostname: string }; canParse(text: string): boolean };
 

@@ -1,5 +1,5 @@
 /** Base64 of plain byte arrays, for the layers that do not see `Buffer`. */
-import { decodedFrom, encodedAs } from "./native.js";
+import { decodedFrom, encodedAs } from "./native.ts";
 
 export function toBase64(bytes: Uint8Array): string {
   return encodedAs("base64", bytes);

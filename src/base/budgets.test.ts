@@ -1,7 +1,7 @@
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { Budgets } from "./budgets.js";
-import { nextInt, seedPrng } from "./prng.js";
+import { Budgets } from "./budgets.ts";
+import { nextInt, seedPrng } from "./prng.ts";
 
 const SHARES = { a: { ownBytes: 10, mostBytes: 1000 }, b: { ownBytes: 20, mostBytes: 50 }, c: { ownBytes: 30, mostBytes: 1000 } };
 const NAMES = ["a", "b", "c"] as const;

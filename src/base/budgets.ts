@@ -1,5 +1,5 @@
 /** Divides a fixed amount of memory among buffers. Each has a share of its own, and may borrow from a reserve that all have in common. */
-import { assert } from "./assert.js";
+import { assert } from "./assert.ts";
 
 export type Share = {
   /** What no other buffer can take from it. */

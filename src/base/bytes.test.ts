@@ -1,8 +1,8 @@
 /** Writers and readers of fields: what is written comes back, writers that share an array never touch each other. By hand, and by random interleavings. */
 import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { ByteReader, ByteWriter, MalformedBytes } from "./bytes.js";
-import { nextInt, seedPrng } from "./prng.js";
+import { ByteReader, ByteWriter, MalformedBytes } from "./bytes.ts";
+import { nextInt, seedPrng } from "./prng.ts";
 
 test("every field comes back as it was written", () => {
   const bytes = new ByteWriter()

@@ -2,12 +2,12 @@
  * Byte sequences: comparison, hexadecimal, and the little-endian writer and reader under every format of our own
  * (log records, snapshots, peer messages). The reader never reads past its end and never trusts a length.
  */
-import { assert } from "./assert.js";
-import { encodedAs, uncleared } from "./native.js";
-import { utf8Decode, utf8Encode } from "./utf8.js";
+import { assert } from "./assert.ts";
+import { encodedAs, uncleared } from "./native.ts";
+import { utf8Decode, utf8Encode } from "./utf8.ts";
 
-export { byteString } from "./byte-string.js";
-export { compareBytes, equalBytes } from "./compare-bytes.js";
+export { byteString } from "./byte-string.ts";
+export { compareBytes, equalBytes } from "./compare-bytes.ts";
 
 export const EMPTY_BYTES = new Uint8Array(0);
 

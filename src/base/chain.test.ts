@@ -1,8 +1,8 @@
 /** A chain against an array: items come and go at random, and both tell the same order from either end. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { Chain, type Linked } from "./chain.js";
-import { nextInt, seedPrng } from "./prng.js";
+import { Chain, type Linked } from "./chain.ts";
+import { nextInt, seedPrng } from "./prng.ts";
 
 type Item = Linked<Item> & { readonly name: number };
 

@@ -2,7 +2,7 @@
  * Reads protobuf fields one by one, in place: for the codec, and for hot requests that become operations at once. Protobuf's rules
  * hold: fields in any order, unknown ones are skipped, and so is one of another wire type. Throws MalformedBytes on invalid input.
  */
-import { EMPTY_BYTES, MalformedBytes } from "./bytes.js";
+import { EMPTY_BYTES, MalformedBytes } from "./bytes.ts";
 
 const WIRE_VARINT = 0;
 const WIRE_64 = 1;

@@ -2,7 +2,7 @@
  * Writes protobuf fields one by one: for the codec, and for messages whose values lie in the store and not in objects. Fields at their
  * default are left out, as proto3 has it. The caller sees to it that the array has room; field numbers are below 16.
  */
-import { EMPTY_BYTES } from "./bytes.js";
+import { EMPTY_BYTES } from "./bytes.ts";
 
 const WIRE_VARINT = 0;
 const WIRE_BYTES = 2;

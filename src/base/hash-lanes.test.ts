@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { LONG_BYTES, mixLong } from "./hash-lanes.js";
-import { hashBytes } from "./hash64.js";
+import { LONG_BYTES, mixLong } from "./hash-lanes.ts";
+import { hashBytes } from "./hash64.ts";
 
 function hashesBy(hash: typeof hashBytes, long: number): string[] {
   const bytes = Buffer.from(Int32Array.from({ length: 20_000 }, (_, i) => Math.imul(i * i + 1, 0x9e3779b1)).buffer);

@@ -2,9 +2,9 @@
  * A 64-bit hash for identity checks among honest servers: batch digests, the log chain, the state hash.
  * Two 32-bit lanes of MurmurHash3's mixing with different constants. It does not resist deliberate collisions.
  */
-import { assert } from "./assert.js";
-import type { Brand } from "./brand.js";
-import { LONG_BYTES, mixLong } from "./hash-lanes.js";
+import { assert } from "./assert.ts";
+import type { Brand } from "./brand.ts";
+import { LONG_BYTES, mixLong } from "./hash-lanes.ts";
 
 /** Sixteen lower-case hexadecimal digits. */
 export type Hash64 = Brand<string, "Hash64">;

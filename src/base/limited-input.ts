@@ -2,8 +2,8 @@
  * Reads files up to a limit. A wrong path may name a backup, a device or a pipe that never ends, so whatever a user can name is
  * read here. It must never hold much more than the limit.
  */
-import { concatBytes } from "./bytes.js";
-import { formatBytes } from "./quantities.js";
+import { concatBytes } from "./bytes.ts";
+import { formatBytes } from "./quantities.ts";
 
 const MIB = 1024 * 1024;
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { hidePasswords, withoutLogin } from "./passwords.js";
+import { hidePasswords, withoutLogin } from "./passwords.ts";
 
 test("a login is hidden, whatever its password holds", () => {
   for (const password of ["secret", "1234", "a,b", "a b", "a@b", "a/b#c?d", "a:b", "a'b", ""]) {

@@ -1,5 +1,5 @@
 /** Says in plain words why a PEM file is not what it should be. OpenSSL's reasons, such as "unsupported", help nobody. */
-import { zeroBytesNote } from "./encoding.js";
+import { zeroBytesNote } from "./encoding.ts";
 
 /** What a PEM file can hold. */
 export type PemKind = "certificate" | "private key" | "public key";

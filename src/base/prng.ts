@@ -2,7 +2,7 @@
  * The only randomness a pure layer may have: xoshiro128** (Blackman and Vigna, 2018) in 32-bit integers, its state a
  * plain value held by the caller. The same seed gives the same numbers on every runtime. Not for secrets.
  */
-import { assert } from "./assert.js";
+import { assert } from "./assert.ts";
 
 /** The mutable state of one stream. Give each concern its own with `splitPrng`, so that an extra draw in one does not change the others. */
 export type Prng = { a: number; b: number; c: number; d: number };

@@ -1,9 +1,9 @@
 /** Tests durations and sizes by tables: what people write, and what is written for them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ambiguityNote, formatBytes, formatDuration, millisText, parseBytes, parseDuration } from "./quantities.js";
-import { nearest } from "./suggest.js";
-import { fc } from "./testing/fast-check.js";
+import { ambiguityNote, formatBytes, formatDuration, millisText, parseBytes, parseDuration } from "./quantities.ts";
+import { nearest } from "./suggest.ts";
+import { fc } from "./testing/fast-check.ts";
 
 test("durations", () => {
   const table: ReadonlyArray<readonly [text: string, ms: number | undefined]> = [

@@ -1,8 +1,8 @@
 /** The error and the number of thinned samples, over a year. Times are seconds. */
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { nextInt, seedPrng } from "./prng.js";
-import { Samples } from "./samples.js";
+import { nextInt, seedPrng } from "./prng.ts";
+import { Samples } from "./samples.ts";
 
 const DAY = 86_400;
 const YEAR = 365 * DAY;

@@ -1,4 +1,4 @@
-import { partitionPoint } from "./arrays.js";
+import { partitionPoint } from "./arrays.ts";
 
 /** A thinning walks all samples, so it waits for this many new ones. */
 const THIN_EVERY = 1000;

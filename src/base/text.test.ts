@@ -1,10 +1,10 @@
 /** Texts and bytes: UTF-8 by the short way and the runtime's own, hashes as text and as words. Against the runtime's encoder and by random values. */
 import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { splitAddress } from "./address.js";
-import { chainHash, hash64, hashBytes, hashOfWords, highWord, lowWord } from "./hash64.js";
-import { nextU32, seedPrng } from "./prng.js";
-import { utf8Decode, utf8Encode } from "./utf8.js";
+import { splitAddress } from "./address.ts";
+import { chainHash, hash64, hashBytes, hashOfWords, highWord, lowWord } from "./hash64.ts";
+import { nextU32, seedPrng } from "./prng.ts";
+import { utf8Decode, utf8Encode } from "./utf8.ts";
 
 test("texts of every length and kind become the bytes that the runtime makes of them, and texts again", () => {
   for (const unit of ["a", "\u0000", "\u007f", "\u0080", "ü", "€", "\u{1f600}"]) {

@@ -12,8 +12,8 @@
  * - An aborted call rejects with the reason of its signal.
  */
 /// <reference lib="esnext.disposable" preserve="true" />
-import type { DELETE } from "./deletion-mark.js";
-import type { StoreError } from "./error.js";
+import type { DELETE } from "./deletion-mark.ts";
+import type { StoreError } from "./error.ts";
 
 // ─── Connecting ──────────────────────────────────────────────────────────────────────────────────────────────────────
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inspect } from "node:util";
 import { z } from "zod";
-import { bytes, connect, json } from "./index.js";
+import { bytes, connect, json } from "./index.ts";
 
 const db = connect("127.0.0.1:1");
 const wrong = (value: unknown): never => value as never;

@@ -1,8 +1,8 @@
 /** Checks of arguments and kinds of errors. Plain JavaScript may pass anything, and a wrong value must never reach the store. */
-import { hidePasswords } from "../base/passwords.js";
-import { StoreError, type StoreErrorCode } from "./error.js";
+import { hidePasswords } from "../base/passwords.ts";
+import { StoreError, type StoreErrorCode } from "./error.ts";
 
-export { messageOf } from "../base/errors.js";
+export { messageOf } from "../base/errors.ts";
 
 /** The error for an argument that is not what `expected` describes. */
 export function invalid(name: string, value: unknown, expected: string): StoreError {

@@ -1,17 +1,17 @@
 /** The whole store as text, with the methods that concern the client itself. */
-import type { Client, RequestOptions, Revision, ServerStatus } from "./api.js";
-import { boundsOf, type Caller } from "./calls/caller.js";
-import { hasCode } from "./checks.js";
-import { text } from "./codecs.js";
-import { Core } from "./core.js";
-import { StoreError } from "./error.js";
-import { checked, REQUEST } from "./fields.js";
-import { runtime } from "./runtime.js";
-import { Scope } from "./scope.js";
-import { View } from "./store/view.js";
-import type { Bounds } from "./waiting.js";
-import { KV, Maintenance, type RangeRequest, type RangeResponse } from "./wire/etcd.js";
-import { FIRST_KEY } from "./wire/keys.js";
+import type { Client, RequestOptions, Revision, ServerStatus } from "./api.ts";
+import { boundsOf, type Caller } from "./calls/caller.ts";
+import { hasCode } from "./checks.ts";
+import { text } from "./codecs.ts";
+import { Core } from "./core.ts";
+import { StoreError } from "./error.ts";
+import { checked, REQUEST } from "./fields.ts";
+import { runtime } from "./runtime.ts";
+import { Scope } from "./scope.ts";
+import { View } from "./store/view.ts";
+import type { Bounds } from "./waiting.ts";
+import { KV, Maintenance, type RangeRequest, type RangeResponse } from "./wire/etcd.ts";
+import { FIRST_KEY } from "./wire/keys.ts";
 
 export class StoreClient extends View<string> implements Client {
   readonly #core: Core;

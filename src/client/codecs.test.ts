@@ -6,9 +6,9 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import { type } from "arktype";
 import * as v from "valibot";
 import { z } from "zod";
-import { fc } from "../base/testing/fast-check.js";
-import type { Schema } from "./api.js";
-import { json } from "./codecs.js";
+import { fc } from "../base/testing/fast-check.ts";
+import type { Schema } from "./api.ts";
+import { json } from "./codecs.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: each row has a type of its own
 type Value = any;

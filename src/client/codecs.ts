@@ -1,11 +1,11 @@
 /** The codecs for values that come with the client. None may change a value silently: it throws instead. */
-import { utf8Decode } from "../base/utf8.js";
-import type { Codec, Schema } from "./api.js";
-import { differenceOf, isPlainData } from "./json/compare.js";
-import { unshared } from "./json/copy.js";
-import { changed } from "./json/refusals.js";
-import { revise } from "./json/revise.js";
-import { parse, stringify } from "./json/source.js";
+import { utf8Decode } from "../base/utf8.ts";
+import type { Codec, Schema } from "./api.ts";
+import { differenceOf, isPlainData } from "./json/compare.ts";
+import { unshared } from "./json/copy.ts";
+import { changed } from "./json/refusals.ts";
+import { revise } from "./json/revise.ts";
+import { parse, stringify } from "./json/source.ts";
 
 /** Text in UTF-8. This is the default. */
 export const text: Codec<string> = {

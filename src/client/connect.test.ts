@@ -2,9 +2,9 @@
 import { rejects, throws } from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { temporaryFolder } from "../base/testing/temporary-folder.js";
-import { connect } from "./index.js";
-import { runtime, useRuntime } from "./runtime.js";
+import { temporaryFolder } from "../base/testing/temporary-folder.ts";
+import { connect } from "./index.ts";
+import { runtime, useRuntime } from "./runtime.ts";
 
 const { dial } = runtime;
 const host = `unix://${join(temporaryFolder(), "none")}`;

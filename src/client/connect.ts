@@ -1,12 +1,12 @@
 /** The way into the library. The environment counts only if no endpoints are given: its password must never go to another cluster. */
-import { INPUT_BYTES_MAX, readWithin } from "../base/limited-input.js";
-import { ambiguityNote, parseDuration } from "../base/quantities.js";
-import type { Client, ConnectOptions, TlsOptions } from "./api.js";
-import { Caller } from "./calls/caller.js";
-import { invalid } from "./checks.js";
-import { StoreClient } from "./client.js";
-import { StoreError } from "./error.js";
-import { CONNECT, CONNECT_BY_DEFAULT, checked } from "./fields.js";
+import { INPUT_BYTES_MAX, readWithin } from "../base/limited-input.ts";
+import { ambiguityNote, parseDuration } from "../base/quantities.ts";
+import type { Client, ConnectOptions, TlsOptions } from "./api.ts";
+import { Caller } from "./calls/caller.ts";
+import { invalid } from "./checks.ts";
+import { StoreClient } from "./client.ts";
+import { StoreError } from "./error.ts";
+import { CONNECT, CONNECT_BY_DEFAULT, checked } from "./fields.ts";
 
 const DEFAULT_ENDPOINT = "localhost:2379";
 const DEFAULT_ADVICE = "; for another address, set SYNOD_ENDPOINTS or pass it to connect()";

@@ -1,12 +1,12 @@
 /** The state that all views of one client share. */
-import { type Caller, type CallOptions, CLOSE_MS } from "./calls/caller.js";
-import type { Turnstile } from "./calls/turnstile.js";
-import { messageOf } from "./checks.js";
-import { StoreError } from "./error.js";
-import { TtlLeases } from "./hold/ttl-leases.js";
-import { runtime } from "./runtime.js";
-import { keepAlive, waitFor } from "./waiting.js";
-import { Watches } from "./watch/watches.js";
+import { type Caller, type CallOptions, CLOSE_MS } from "./calls/caller.ts";
+import type { Turnstile } from "./calls/turnstile.ts";
+import { messageOf } from "./checks.ts";
+import { StoreError } from "./error.ts";
+import { TtlLeases } from "./hold/ttl-leases.ts";
+import { runtime } from "./runtime.ts";
+import { keepAlive, waitFor } from "./waiting.ts";
+import { Watches } from "./watch/watches.ts";
 
 export class Core {
   readonly caller: Caller;

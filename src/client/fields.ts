@@ -2,9 +2,9 @@
  * Notices fields that a call does not know, since plain JavaScript has no compiler to do it. A field whose loss would give a wrong result
  * is refused. Any other gets one warning, because the program works without it.
  */
-import { nearest } from "../base/suggest.js";
-import { invalid } from "./checks.js";
-import { StoreError } from "./error.js";
+import { nearest } from "../base/suggest.ts";
+import { invalid } from "./checks.ts";
+import { StoreError } from "./error.ts";
 
 /** The fields of one kind of argument. */
 export type Shape = {

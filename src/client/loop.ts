@@ -1,5 +1,5 @@
 /** The endless loops of the API (`watch`, `elect`, `leaders`) all stop in the same ways. */
-import { linkedTo } from "./waiting.js";
+import { linkedTo } from "./waiting.ts";
 
 /**
  * Iterates the items of the batches of `generate`, whose signal aborts when the loop has to stop. The user's `signal` makes the loop

@@ -2,8 +2,8 @@
  * All that the client takes from its process: clocks, timers, randomness and connections. No other file of the client may ask Node for
  * those, because the simulator runs several clients in one process, each on a runtime of its own.
  */
-import { connect } from "../grpc/client.js";
-import { TIMEOUT_MS_MAX } from "../grpc/deadlines.js";
+import { connect } from "../grpc/client.ts";
+import { TIMEOUT_MS_MAX } from "../grpc/deadlines.ts";
 
 export type Timer = { cancel(): void };
 

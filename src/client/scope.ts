@@ -1,15 +1,15 @@
 /** Translates between a view's keys and values and the stored bytes, and checks them. It must never let a key leave its namespace. */
 
-import { unpooled } from "../grpc/http2/unpooled.js";
-import type { Change, Codec, Entry, Key, LeaseId, ListOptions, PutOptions, Range } from "./api.js";
-import { checkWhole, invalid, messageOf } from "./checks.js";
-import type { Core } from "./core.js";
-import { StoreError } from "./error.js";
-import { checkFields, RANGE, type Shape } from "./fields.js";
-import type { Put } from "./hold/ttl-leases.js";
-import type { Guard } from "./store/commit.js";
-import { EVENT_TYPE, type Event, type KeyValue } from "./wire/etcd.js";
-import { asBuffer, idOf, prefixSpan, type Span, spanAfter, spanBetween } from "./wire/keys.js";
+import { unpooled } from "../grpc/http2/unpooled.ts";
+import type { Change, Codec, Entry, Key, LeaseId, ListOptions, PutOptions, Range } from "./api.ts";
+import { checkWhole, invalid, messageOf } from "./checks.ts";
+import type { Core } from "./core.ts";
+import { StoreError } from "./error.ts";
+import { checkFields, RANGE, type Shape } from "./fields.ts";
+import type { Put } from "./hold/ttl-leases.ts";
+import type { Guard } from "./store/commit.ts";
+import { EVENT_TYPE, type Event, type KeyValue } from "./wire/etcd.ts";
+import { asBuffer, idOf, prefixSpan, type Span, spanAfter, spanBetween } from "./wire/keys.ts";
 
 /** A prefix and a codec on one client, and the guards of its writes. */
 export class Scope<V> {

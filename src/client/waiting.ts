@@ -2,10 +2,10 @@
  * Waiting within bounds, and what keeps the process alive meanwhile. Sockets and timers of the client never do: only `keepAlive` does, so
  * work in the background cannot stop a program from ending.
  */
-import { onAbort } from "../grpc/abort.js";
-import { isPassing } from "./checks.js";
-import { StoreError } from "./error.js";
-import { type Clock, runtime } from "./runtime.js";
+import { onAbort } from "../grpc/abort.ts";
+import { isPassing } from "./checks.ts";
+import { StoreError } from "./error.ts";
+import { type Clock, runtime } from "./runtime.ts";
 
 /** A deadline on `clock`, which is that of the runtime by default, and a signal that ends the wait earlier. */
 export type Bounds = { readonly endsAt: number; readonly signal?: AbortSignal | undefined; readonly clock?: Clock };

@@ -2,8 +2,8 @@
  * The work of one connection that costs far more than the bytes that asked for it: messages to decompress, and HTTP requests. One read
  * can bring thousands of them, so they run a few in each turn of the event loop, in order.
  */
-import { Queue } from "../base/queue.js";
-import type { SessionPort } from "./http2/session.js";
+import { Queue } from "../base/queue.ts";
+import type { SessionPort } from "./http2/session.ts";
 
 /** No further task begins in a turn after this long. */
 const TURN_MS = 1;

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { lstat, unlink } from "node:fs/promises";
 import { createConnection, type Server } from "node:net";
-import { socketPathOf } from "../base/address.js";
+import { socketPathOf } from "../base/address.ts";
 
 /** `host` and `port` are those of an `Address`. Rejects with the system's error, e.g. EADDRINUSE. */
 export async function bind(listener: Server, host: string, port: number): Promise<void> {

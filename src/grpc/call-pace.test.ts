@@ -1,11 +1,11 @@
 /** The unary calls of a connection that is above its share of memory, without a socket. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { FREE_BYTES } from "./connection-memory.js";
-import { ERROR, encodeFrame, FRAME, SETTING } from "./http2/frames.js";
-import { GRPC_STATUS } from "./terms/status.js";
-import { testServices } from "./testing/services.js";
-import { dataFrame, grpcMessage, requestFields, u32, WireClient } from "./testing/wire.js";
+import { FREE_BYTES } from "./connection-memory.ts";
+import { ERROR, encodeFrame, FRAME, SETTING } from "./http2/frames.ts";
+import { GRPC_STATUS } from "./terms/status.ts";
+import { testServices } from "./testing/services.ts";
+import { dataFrame, grpcMessage, requestFields, u32, WireClient } from "./testing/wire.ts";
 
 const HOLD = "/test.Service/Hold";
 /** The calls that the smallest share has room for. */

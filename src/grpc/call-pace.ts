@@ -2,8 +2,8 @@
  * Holds back the new unary calls and HTTP requests of a connection while its answers take more than its share of memory, and begins them in order.
  * A call that has begun counts as an answer, because thousands can begin before the first is answered.
  */
-import { FREE_BYTES } from "./connection-memory.js";
-import type { SessionPort } from "./http2/session.js";
+import { FREE_BYTES } from "./connection-memory.ts";
+import type { SessionPort } from "./http2/session.ts";
 
 /** About what an answer takes while memory is tight: it is then either tiny, or made as its client reads. */
 const ANSWER_BYTES = 4096;

@@ -3,9 +3,9 @@
  * A channel is one connection: it never dials again, never retries and never balances; its owner decides that.
  */
 import type { LookupAddress } from "node:dns";
-import type { Metadata } from "./terms/metadata.js";
-import type { GrpcStatus } from "./terms/status.js";
-import type { Security } from "./tls/client.js";
+import type { Metadata } from "./terms/metadata.ts";
+import type { GrpcStatus } from "./terms/status.ts";
+import type { Security } from "./tls/client.ts";
 
 /**
  * The cause of a call's end, which determines what is known of its effect. `answered`: the server, with a status of its own. `untouched`:

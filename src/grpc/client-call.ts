@@ -3,15 +3,15 @@
  * Must never call its owner back after `onEnd`, nor from inside a method the owner called.
  */
 
-import { onAbort } from "./abort.js";
-import type { CallEnding, CallOptions, CallStatus, ClientStream, ClientStreamEvents } from "./channel.js";
-import { ERROR } from "./http2/frames.js";
-import type { HeaderFields } from "./http2/hpack-decoder.js";
-import { SendQueue } from "./http2/sender.js";
-import { RECEIVE_STREAM_WINDOW, type Session } from "./http2/session.js";
-import { MessageReader } from "./message-reader.js";
-import { EMPTY_METADATA, fieldOf, metadataFromFields } from "./terms/metadata.js";
-import { decodeStatusMessage, GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
+import { onAbort } from "./abort.ts";
+import type { CallEnding, CallOptions, CallStatus, ClientStream, ClientStreamEvents } from "./channel.ts";
+import { ERROR } from "./http2/frames.ts";
+import type { HeaderFields } from "./http2/hpack-decoder.ts";
+import { SendQueue } from "./http2/sender.ts";
+import { RECEIVE_STREAM_WINDOW, type Session } from "./http2/session.ts";
+import { MessageReader } from "./message-reader.ts";
+import { EMPTY_METADATA, fieldOf, metadataFromFields } from "./terms/metadata.ts";
+import { decodeStatusMessage, GRPC_STATUS, type GrpcStatus } from "./terms/status.ts";
 
 /** The part of its connection that a call uses. */
 export interface ClientCallHost {

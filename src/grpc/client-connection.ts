@@ -2,18 +2,18 @@
  * The streams of one connection at the client: opening calls, their deadlines, and the server's goodbye. Must never throw on what a server
  * sent, and must never retry: whether a call may be made again is its owner's to know.
  */
-import { assert } from "../base/assert.js";
-import type { CallOptions, CallStatus, ClientStream, ClientStreamEvents, UnaryReply } from "./channel.js";
-import { ClientCall, type ClientCallHost, localEnd } from "./client-call.js";
-import { Deadlines, TIMEOUT_MS_MAX } from "./deadlines.js";
-import { ERROR, PREFACE, SETTING, STREAM_ID_MAX } from "./http2/frames.js";
-import type { HeaderFields } from "./http2/hpack-decoder.js";
-import { RecentStreams } from "./http2/recent-streams.js";
-import type { SendQueue } from "./http2/sender.js";
-import { Session, type SessionPort, type SessionRole } from "./http2/session.js";
-import { appendMetadata } from "./terms/metadata.js";
-import { GRPC_STATUS } from "./terms/status.js";
-import { formatTimeout } from "./timeout.js";
+import { assert } from "../base/assert.ts";
+import type { CallOptions, CallStatus, ClientStream, ClientStreamEvents, UnaryReply } from "./channel.ts";
+import { ClientCall, type ClientCallHost, localEnd } from "./client-call.ts";
+import { Deadlines, TIMEOUT_MS_MAX } from "./deadlines.ts";
+import { ERROR, PREFACE, SETTING, STREAM_ID_MAX } from "./http2/frames.ts";
+import type { HeaderFields } from "./http2/hpack-decoder.ts";
+import { RecentStreams } from "./http2/recent-streams.ts";
+import type { SendQueue } from "./http2/sender.ts";
+import { Session, type SessionPort, type SessionRole } from "./http2/session.ts";
+import { appendMetadata } from "./terms/metadata.ts";
+import { GRPC_STATUS } from "./terms/status.ts";
+import { formatTimeout } from "./timeout.ts";
 
 /** Response headers of one call (name + value + 32 each). */
 export const RESPONSE_HEADER_LIST_BYTES_MAX = 16 * 1024;

@@ -8,16 +8,16 @@ import { once } from "node:events";
 import { createServer, type Server as NetServer, type Socket } from "node:net";
 import { after, before, type TestContext, test } from "node:test";
 import { type handleUnaryCall, Metadata, Server, ServerCredentials, type ServerDuplexStream, type sendUnaryData } from "@grpc/grpc-js";
-import { present } from "../base/assert.js";
-import type { CallStatus, Channel, ClientStreamEvents, ConnectOptions } from "./channel.js";
-import { connect } from "./client.js";
-import { ERROR, encodeFrame, encodeSettings, FLAG, FRAME, SETTING, WINDOW_MAX } from "./http2/frames.js";
-import { HpackEncoder } from "./http2/hpack-encoder.js";
-import { RECEIVE_STREAM_WINDOW } from "./http2/session.js";
-import { GrpcServer } from "./server.js";
-import { GRPC_STATUS } from "./terms/status.js";
-import { type ServiceLog, testServices } from "./testing/services.js";
-import { dataFrame, grpcMessage, u32 } from "./testing/wire.js";
+import { present } from "../base/assert.ts";
+import type { CallStatus, Channel, ClientStreamEvents, ConnectOptions } from "./channel.ts";
+import { connect } from "./client.ts";
+import { ERROR, encodeFrame, encodeSettings, FLAG, FRAME, SETTING, WINDOW_MAX } from "./http2/frames.ts";
+import { HpackEncoder } from "./http2/hpack-encoder.ts";
+import { RECEIVE_STREAM_WINDOW } from "./http2/session.ts";
+import { GrpcServer } from "./server.ts";
+import { GRPC_STATUS } from "./terms/status.ts";
+import { type ServiceLog, testServices } from "./testing/services.ts";
+import { dataFrame, grpcMessage, u32 } from "./testing/wire.ts";
 
 const same = (bytes: Buffer): Buffer => bytes;
 

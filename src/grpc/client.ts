@@ -1,12 +1,12 @@
 /** Dials one server and gives its connection to its owner as a `Channel`. One attempt, one connection: dialling again is the owner's. */
 import type { LookupAddress } from "node:dns";
 import { isIP } from "node:net";
-import { joinAddress, socketPathOf } from "../base/address.js";
-import type { CallOptions, Channel, ChannelEvents, ClientStream, ClientStreamEvents, ConnectOptions, UnaryReply } from "./channel.js";
-import { ClientConnection, type ClientOwner } from "./client-connection.js";
-import { SocketLink } from "./http2/socket-link.js";
-import { whenLate } from "./patience.js";
-import { openSocket, type Route } from "./tls/client.js";
+import { joinAddress, socketPathOf } from "../base/address.ts";
+import type { CallOptions, Channel, ChannelEvents, ClientStream, ClientStreamEvents, ConnectOptions, UnaryReply } from "./channel.ts";
+import { ClientConnection, type ClientOwner } from "./client-connection.ts";
+import { SocketLink } from "./http2/socket-link.ts";
+import { whenLate } from "./patience.ts";
+import { openSocket, type Route } from "./tls/client.ts";
 
 export const CONNECT_TIMEOUT_MS_DEFAULT = 5000;
 /** A batch of 1 MiB in its envelope, or the answer to a request of 1.5 MiB. */

@@ -1,6 +1,6 @@
 /** A connection as the bound on memory sees it: what its protocol holds, what its socket holds, and whether its client takes any of it. */
 import type { Socket } from "node:net";
-import { FREE_BYTES, type Holder } from "./connection-memory.js";
+import { FREE_BYTES, type Holder } from "./connection-memory.ts";
 
 /** What a protocol tells of its memory, without what its socket holds. See `Holder`. */
 export interface Holding {

@@ -1,8 +1,8 @@
 /** The rule for the memory of all connections, on figures alone. */
 import { deepEqual, equal, fail } from "node:assert/strict";
 import { test } from "node:test";
-import { ConnectionMemory, FREE_BYTES, STALLED_CHECKS_MAX } from "./connection-memory.js";
-import { DEFAULT_LIMITS } from "./limits.js";
+import { ConnectionMemory, FREE_BYTES, STALLED_CHECKS_MAX } from "./connection-memory.ts";
+import { DEFAULT_LIMITS } from "./limits.ts";
 
 const MIB = 2 ** 20;
 type Figures = { readonly requests?: number; readonly answers?: number; readonly expected?: number; readonly stalledChecks?: number };

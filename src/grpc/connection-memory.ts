@@ -3,7 +3,7 @@
  * answers are made only as fast as clients take them, and a connection above its share begins no further call.
  * Only when answers have no room left does it end connections: those that take nothing, and the heaviest if a flood fills all memory.
  */
-import type { GrpcLimits } from "./terms/limits.js";
+import type { GrpcLimits } from "./terms/limits.ts";
 
 /** A connection is not charged for so many bytes of answers, so that each client of a crowd can have a piece under way. */
 export const FREE_BYTES = 32 * 1024;

@@ -6,13 +6,13 @@
  */
 
 import type { Socket } from "node:net";
-import { ConnectionHolder, type Holding } from "./connection-holder.js";
-import { ConnectionMemory } from "./connection-memory.js";
-import { ERROR } from "./http2/frames.js";
-import type { LinkWatcher } from "./http2/socket-link.js";
-import type { KeepAlive } from "./keep-alive.js";
-import { type Caller, callerOf, originOf } from "./terms/caller.js";
-import type { GrpcLimits } from "./terms/limits.js";
+import { ConnectionHolder, type Holding } from "./connection-holder.ts";
+import { ConnectionMemory } from "./connection-memory.ts";
+import { ERROR } from "./http2/frames.ts";
+import type { LinkWatcher } from "./http2/socket-link.ts";
+import type { KeepAlive } from "./keep-alive.ts";
+import { type Caller, callerOf, originOf } from "./terms/caller.ts";
+import type { GrpcLimits } from "./terms/limits.ts";
 
 /** One connection's protocol state, as the limits see it: a ServerConnection for HTTP/2, or the hook's object for HTTP/1. */
 export interface Conversation extends Holding {

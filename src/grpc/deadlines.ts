@@ -3,8 +3,8 @@
  * usually end long before their deadlines, so an occasional walk is cheaper than keeping it exact.
  */
 
-import { assert } from "../base/assert.js";
-import { parseTimeout } from "./timeout.js";
+import { assert } from "../base/assert.ts";
+import { parseTimeout } from "./timeout.ts";
 
 /** A longer timeout counts as no deadline. This is about 24 days, the limit of the runtime's timers. */
 export const TIMEOUT_MS_MAX = 2 ** 31 - 1;

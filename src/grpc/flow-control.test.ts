@@ -4,14 +4,14 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fc } from "../base/testing/fast-check.js";
-import { SLOW } from "../base/testing/run-settings.js";
-import { ERROR, encodeFrame, encodeSettings, FRAME, readU32, SETTING } from "./http2/frames.js";
-import { OUTPUT_BYTES_HIGH } from "./http2/sender.js";
-import { RECEIVE_STREAM_WINDOW } from "./http2/session.js";
-import { GRPC_STATUS } from "./terms/status.js";
-import { testServices } from "./testing/services.js";
-import { dataFrame, grpcMessage, messagesOf, requestFields, type SeenFrame, u32, WireClient } from "./testing/wire.js";
+import { fc } from "../base/testing/fast-check.ts";
+import { SLOW } from "../base/testing/run-settings.ts";
+import { ERROR, encodeFrame, encodeSettings, FRAME, readU32, SETTING } from "./http2/frames.ts";
+import { OUTPUT_BYTES_HIGH } from "./http2/sender.ts";
+import { RECEIVE_STREAM_WINDOW } from "./http2/session.ts";
+import { GRPC_STATUS } from "./terms/status.ts";
+import { testServices } from "./testing/services.ts";
+import { dataFrame, grpcMessage, messagesOf, requestFields, type SeenFrame, u32, WireClient } from "./testing/wire.ts";
 
 const SIZE = requestFields("/test.Service/Size");
 const HOLD = requestFields("/test.Service/Hold");

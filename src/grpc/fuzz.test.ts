@@ -5,17 +5,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { concatBytes } from "../base/bytes.js";
-import { fc } from "../base/testing/fast-check.js";
-import { type Mutation, mutate } from "../base/testing/mutation.js";
-import { SLOW, sized } from "../base/testing/run-settings.js";
-import { ClientConnection } from "./client-connection.js";
-import type { HttpHandler } from "./http-stream.js";
-import { encodeFrame, encodeSettings, FLAG, FRAME, SETTING } from "./http2/frames.js";
-import { DEFAULT_LIMITS } from "./limits.js";
-import { ServerConnection } from "./server-connection.js";
-import { testServices } from "./testing/services.js";
-import { compressedMessage, dataFrame, grpcMessage, HTTP_FIELDS, requestFields, TestPort, u32, WireClient } from "./testing/wire.js";
+import { concatBytes } from "../base/bytes.ts";
+import { fc } from "../base/testing/fast-check.ts";
+import { type Mutation, mutate } from "../base/testing/mutation.ts";
+import { SLOW, sized } from "../base/testing/run-settings.ts";
+import { ClientConnection } from "./client-connection.ts";
+import type { HttpHandler } from "./http-stream.ts";
+import { encodeFrame, encodeSettings, FLAG, FRAME, SETTING } from "./http2/frames.ts";
+import { DEFAULT_LIMITS } from "./limits.ts";
+import { ServerConnection } from "./server-connection.ts";
+import { testServices } from "./testing/services.ts";
+import { compressedMessage, dataFrame, grpcMessage, HTTP_FIELDS, requestFields, TestPort, u32, WireClient } from "./testing/wire.ts";
 
 /** A session with every kind of frame and call. */
 function session(): readonly Uint8Array[] {

@@ -2,10 +2,10 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { encodeFrame, FRAME } from "./http2/frames.js";
-import { GRPC_STATUS } from "./terms/status.js";
-import { testServices } from "./testing/services.js";
-import { compressedMessage, dataFrame, grpcMessage, gzipOfZeros, messagesOf, requestFields, u32, WireClient } from "./testing/wire.js";
+import { encodeFrame, FRAME } from "./http2/frames.ts";
+import { GRPC_STATUS } from "./terms/status.ts";
+import { testServices } from "./testing/services.ts";
+import { compressedMessage, dataFrame, grpcMessage, gzipOfZeros, messagesOf, requestFields, u32, WireClient } from "./testing/wire.ts";
 
 const MIB = 1024 * 1024;
 const packed = (content: string | Uint8Array) => compressedMessage(gzipSync(content));

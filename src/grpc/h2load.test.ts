@@ -9,9 +9,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { GrpcServer } from "./server.js";
-import { testServices } from "./testing/services.js";
-import { grpcMessage } from "./testing/wire.js";
+import { GrpcServer } from "./server.ts";
+import { testServices } from "./testing/services.ts";
+import { grpcMessage } from "./testing/wire.ts";
 
 const missing = spawnSync("h2load", ["--version"]).status !== 0;
 const skip = missing ? "h2load is not installed (Debian: nghttp2-client)" : false;

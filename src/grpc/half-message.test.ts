@@ -1,13 +1,13 @@
 /** Calls that end with UNAVAILABLE inside a message, on the wire: no trailers follow half of one, and other calls last as long as they can. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { present } from "../base/assert.js";
-import { messagePrefix } from "../base/message-prefix.js";
-import { ERROR, encodeFrame, FRAME, readU32, SETTING } from "./http2/frames.js";
-import type { Outflow, OutflowSink } from "./terms/service.js";
-import { GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
-import { testServices } from "./testing/services.js";
-import { requestFields, u32, WireClient } from "./testing/wire.js";
+import { present } from "../base/assert.ts";
+import { messagePrefix } from "../base/message-prefix.ts";
+import { ERROR, encodeFrame, FRAME, readU32, SETTING } from "./http2/frames.ts";
+import type { Outflow, OutflowSink } from "./terms/service.ts";
+import { GRPC_STATUS, type GrpcStatus } from "./terms/status.ts";
+import { testServices } from "./testing/services.ts";
+import { requestFields, u32, WireClient } from "./testing/wire.ts";
 
 const KINDS = ["unary", "streaming"] as const;
 

@@ -2,10 +2,10 @@
  * How a call ends with UNAVAILABLE when half of a message may have left. grpc-go ignores the status of trailers or of a reset there, and
  * reports INTERNAL, which clients do not repeat. Every client reports the end of the connection as UNAVAILABLE.
  */
-import type { SendQueue } from "./http2/sender.js";
-import type { Session } from "./http2/session.js";
-import type { End } from "./response-fields.js";
-import { GRPC_STATUS } from "./terms/status.js";
+import type { SendQueue } from "./http2/sender.ts";
+import type { Session } from "./http2/session.ts";
+import type { End } from "./response-fields.ts";
+import { GRPC_STATUS } from "./terms/status.ts";
 
 export interface HalfMessageHost {
   readonly session: Session;

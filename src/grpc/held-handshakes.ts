@@ -3,9 +3,9 @@
  * SETTINGS have come, so it uses its other servers meanwhile.
  */
 import type { Socket } from "node:net";
-import { encodeSettings, SETTING } from "./http2/frames.js";
-import { RECEIVE_FRAME_BYTES_MAX } from "./http2/session.js";
-import type { Caller } from "./terms/caller.js";
+import { encodeSettings, SETTING } from "./http2/frames.ts";
+import { RECEIVE_FRAME_BYTES_MAX } from "./http2/session.ts";
+import type { Caller } from "./terms/caller.ts";
 
 /** gRPC probes and rescue reads look like any other client until they call, and Kubernetes gives a probe one second. */
 const HOLD_MS = 500;

@@ -2,8 +2,8 @@
  * The long HTTP answers of one connection. Each holds pieces of its text while it runs, and a proxy may ask for thousands at once, so only
  * a few run at a time. One whose reader stalls gives up its place, as in the intake.
  */
-import type { SessionPort } from "./http2/session.js";
-import { Intake } from "./intake.js";
+import type { SessionPort } from "./http2/session.ts";
+import { Intake } from "./intake.ts";
 
 /** About what a running answer holds while memory is tight. */
 const FLOW_BYTES = 32 * 1024;

@@ -2,10 +2,10 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import type { HttpStream } from "./http-stream.js";
-import { ERROR, encodeFrame, FLAG, FRAME } from "./http2/frames.js";
-import { testServices } from "./testing/services.js";
-import { dataFrame, HTTP_FIELDS, u32, WireClient } from "./testing/wire.js";
+import type { HttpStream } from "./http-stream.ts";
+import { ERROR, encodeFrame, FLAG, FRAME } from "./http2/frames.ts";
+import { testServices } from "./testing/services.ts";
+import { dataFrame, HTTP_FIELDS, u32, WireClient } from "./testing/wire.ts";
 
 const WHOLE = FLAG.END_HEADERS | FLAG.END_STREAM;
 

@@ -3,24 +3,24 @@
  * HTTP handler, and carries the response.
  */
 
-import { EMPTY_BYTES } from "../base/bytes.js";
-import { type CallPace, HTTP_ANSWERS } from "./call-pace.js";
-import { httpTimeoutMs } from "./deadlines.js";
-import { Gzipped } from "./gzipped.js";
-import type { HttpFlows } from "./http-flows.js";
-import { ERROR } from "./http2/frames.js";
-import { Gather } from "./http2/gather.js";
-import type { HeaderFields } from "./http2/hpack-decoder.js";
-import { SendQueue } from "./http2/sender.js";
-import { RECEIVE_STREAM_WINDOW } from "./http2/session.js";
-import { unpooled } from "./http2/unpooled.js";
-import type { Origins, RequestHead } from "./request.js";
-import type { End } from "./response-fields.js";
-import type { CallHost } from "./server-call.js";
-import type { Caller } from "./terms/caller.js";
-import { fieldOf } from "./terms/metadata.js";
-import type { GrpcServices } from "./terms/service.js";
-import { GRPC_STATUS } from "./terms/status.js";
+import { EMPTY_BYTES } from "../base/bytes.ts";
+import { type CallPace, HTTP_ANSWERS } from "./call-pace.ts";
+import { httpTimeoutMs } from "./deadlines.ts";
+import { Gzipped } from "./gzipped.ts";
+import type { HttpFlows } from "./http-flows.ts";
+import { ERROR } from "./http2/frames.ts";
+import { Gather } from "./http2/gather.ts";
+import type { HeaderFields } from "./http2/hpack-decoder.ts";
+import { SendQueue } from "./http2/sender.ts";
+import { RECEIVE_STREAM_WINDOW } from "./http2/session.ts";
+import { unpooled } from "./http2/unpooled.ts";
+import type { Origins, RequestHead } from "./request.ts";
+import type { End } from "./response-fields.ts";
+import type { CallHost } from "./server-call.ts";
+import type { Caller } from "./terms/caller.ts";
+import { fieldOf } from "./terms/metadata.ts";
+import type { GrpcServices } from "./terms/service.ts";
+import { GRPC_STATUS } from "./terms/status.ts";
 
 /** The memory charged for a request besides headers and body, and for its handler's objects. */
 const REQUEST_BYTES = 1024;

@@ -2,9 +2,9 @@
  * Lets the large requests of one connection in a few at a time, in order. The others wait in their client, behind a closed window, so a
  * connection with many writes in flight neither fills the server's memory nor pushes other connections back. Small requests pass them.
  */
-import { WINDOW_DEFAULT } from "./http2/frames.js";
-import type { SessionPort } from "./http2/session.js";
-import { SHARE_MS, type Share, type SharedIntake } from "./terms/shared-intake.js";
+import { WINDOW_DEFAULT } from "./http2/frames.ts";
+import type { SessionPort } from "./http2/session.ts";
+import { SHARE_MS, type Share, type SharedIntake } from "./terms/shared-intake.ts";
 
 /** A request up to this size is never held back. */
 export const SMALL_REQUEST_BYTES = 2048;

@@ -1,9 +1,9 @@
 /** The server's pings, tick by tick. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { encodeFrame, FLAG, FRAME } from "./http2/frames.js";
-import { testServices } from "./testing/services.js";
-import { WireClient } from "./testing/wire.js";
+import { encodeFrame, FLAG, FRAME } from "./http2/frames.ts";
+import { testServices } from "./testing/services.ts";
+import { WireClient } from "./testing/wire.ts";
 
 /** One character for each second: `x` where the client sends something before it. In the result, `p` is a ping and `!` the end. */
 function run(keepAliveIntervalMs: number, sends: string): string {

@@ -1,6 +1,6 @@
 /** Pings a client that has been silent, so that proxies keep its connection and a dead one is noticed. */
-import type { Session } from "./http2/session.js";
-import type { GrpcLimits } from "./terms/limits.js";
+import type { Session } from "./http2/session.ts";
+import type { GrpcLimits } from "./terms/limits.ts";
 
 export class KeepAlive {
   private readonly session: Session;

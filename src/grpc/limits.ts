@@ -3,8 +3,8 @@
  * or do is bounded for each connection, and for all connections of a server together.
  */
 
-import { machineMemoryBytes } from "./machine-memory.js";
-import type { GrpcLimits } from "./terms/limits.js";
+import { machineMemoryBytes } from "./machine-memory.ts";
+import type { GrpcLimits } from "./terms/limits.ts";
 
 export const DEFAULT_LIMITS: GrpcLimits = {
   messageBytesMax: 2 * 1024 * 1024,

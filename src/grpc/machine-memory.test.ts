@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir, totalmem } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { freeMemoryBytes, machineMemoryBytes } from "./machine-memory.js";
+import { freeMemoryBytes, machineMemoryBytes } from "./machine-memory.ts";
 
 const V1_UNLIMITED = "9223372036854771712";
 const V1 = "5:cpu,cpuacct:/other\n4:memory:/a/b\n0::/other";

@@ -4,14 +4,14 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { concatBytes } from "../base/bytes.js";
-import { SLOW } from "../base/testing/run-settings.js";
-import { CONTROL_BUDGET, LATER_CANCEL_COST, OVERSIZED_HEADERS_COST, RESET_BUDGET, SETTINGS_COST } from "./http2/flood-guard.js";
-import { ERROR, encodeFrame, encodeSettings, FLAG, FRAME, readU32, SETTING } from "./http2/frames.js";
-import { CONTINUATIONS_MAX, HEADER_BLOCK_BYTES_MAX, OUTPUT_BYTES_PAUSE, RECEIVE_FRAME_BYTES_MAX } from "./http2/session.js";
-import { DEFAULT_LIMITS } from "./limits.js";
-import { testServices } from "./testing/services.js";
-import { dataFrame, grpcMessage, messagesOf, REQUEST_FIELDS, requestFields, u32, WireClient } from "./testing/wire.js";
+import { concatBytes } from "../base/bytes.ts";
+import { SLOW } from "../base/testing/run-settings.ts";
+import { CONTROL_BUDGET, LATER_CANCEL_COST, OVERSIZED_HEADERS_COST, RESET_BUDGET, SETTINGS_COST } from "./http2/flood-guard.ts";
+import { ERROR, encodeFrame, encodeSettings, FLAG, FRAME, readU32, SETTING } from "./http2/frames.ts";
+import { CONTINUATIONS_MAX, HEADER_BLOCK_BYTES_MAX, OUTPUT_BYTES_PAUSE, RECEIVE_FRAME_BYTES_MAX } from "./http2/session.ts";
+import { DEFAULT_LIMITS } from "./limits.ts";
+import { testServices } from "./testing/services.ts";
+import { dataFrame, grpcMessage, messagesOf, REQUEST_FIELDS, requestFields, u32, WireClient } from "./testing/wire.ts";
 
 const HELLO = Buffer.from("hello");
 const HOLD = requestFields("/test.Service/Hold");

@@ -3,10 +3,10 @@
  * receiver may keep each message. Must never hold more than the limit, whatever the prefix announces.
  */
 
-import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.js";
-import { Gather } from "./http2/gather.js";
-import type { Rejection } from "./terms/service.js";
-import { GRPC_STATUS } from "./terms/status.js";
+import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.ts";
+import { Gather } from "./http2/gather.ts";
+import type { Rejection } from "./terms/service.ts";
+import { GRPC_STATUS } from "./terms/status.ts";
 
 const COMPRESSED = 1;
 

@@ -2,13 +2,13 @@
  * The unary calls of one connection that have their requests and wait for an answer. On the hot path: a call is a number and the shared
  * meaning of its header block. Each ends once, and is counted then.
  */
-import type { CallPace } from "./call-pace.js";
-import type { Deadlines } from "./deadlines.js";
-import type { Intake } from "./intake.js";
-import { type RequestHead, requestMetadata } from "./request.js";
-import { EMPTY_METADATA, type Metadata } from "./terms/metadata.js";
-import type { CancelReason, Tally } from "./terms/service.js";
-import { GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
+import type { CallPace } from "./call-pace.ts";
+import type { Deadlines } from "./deadlines.ts";
+import type { Intake } from "./intake.ts";
+import { type RequestHead, requestMetadata } from "./request.ts";
+import { EMPTY_METADATA, type Metadata } from "./terms/metadata.ts";
+import type { CancelReason, Tally } from "./terms/service.ts";
+import { GRPC_STATUS, type GrpcStatus } from "./terms/status.ts";
 
 type OnCancel = (reason: CancelReason) => void;
 

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import type { Socket } from "node:net";
 import { networkInterfaces } from "node:os";
-import { SIDECAR_HOSTS } from "./terms/caller.js";
+import { SIDECAR_HOSTS } from "./terms/caller.ts";
 
 /**
  * Podman's port forwarder and a pod's sidecar, such as Linkerd's, run inside the container's network. The strangers whose calls they pass

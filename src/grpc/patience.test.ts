@@ -3,10 +3,10 @@ import { equal } from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { type TestContext, test } from "node:test";
-import type { ConnectOptions } from "./channel.js";
-import { connect, TOO_SLOW } from "./client.js";
-import { GrpcServer } from "./server.js";
-import { testServices } from "./testing/services.js";
+import type { ConnectOptions } from "./channel.ts";
+import { connect, TOO_SLOW } from "./client.ts";
+import { GrpcServer } from "./server.ts";
+import { testServices } from "./testing/services.ts";
 
 function outcomeOf(t: TestContext, options: ConnectOptions): Promise<string | undefined> {
   return new Promise((resolve) => {

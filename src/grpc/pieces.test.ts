@@ -1,14 +1,14 @@
 /** The small pure parts, each by table or property: timeouts, status messages, metadata, message reading, deadlines. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { concatBytes } from "../base/bytes.js";
-import { fc } from "../base/testing/fast-check.js";
-import { Deadlines } from "./deadlines.js";
-import { MessageReader } from "./message-reader.js";
-import { appendMetadata, metadataFromFields, metadataGet } from "./terms/metadata.js";
-import { decodeStatusMessage, encodeStatusMessage, GRPC_STATUS } from "./terms/status.js";
-import { grpcMessage } from "./testing/wire.js";
-import { formatTimeout, parseTimeout } from "./timeout.js";
+import { concatBytes } from "../base/bytes.ts";
+import { fc } from "../base/testing/fast-check.ts";
+import { Deadlines } from "./deadlines.ts";
+import { MessageReader } from "./message-reader.ts";
+import { appendMetadata, metadataFromFields, metadataGet } from "./terms/metadata.ts";
+import { decodeStatusMessage, encodeStatusMessage, GRPC_STATUS } from "./terms/status.ts";
+import { grpcMessage } from "./testing/wire.ts";
+import { formatTimeout, parseTimeout } from "./timeout.ts";
 
 test("grpc-timeout: units, and what is not a timeout", () => {
   for (const [text, ms] of [

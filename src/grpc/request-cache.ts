@@ -3,8 +3,8 @@
  * while the decoder's dynamic table stands still, and only for blocks whose decoding left it so. A refusal is not kept: its
  * reason may pass. Go's clients send a new deadline with each call, so their blocks must be decoded, but need not be understood anew.
  */
-import type { HeaderFields, HpackDecoder } from "./http2/hpack-decoder.js";
-import { type RequestHead, withTimeout } from "./request.js";
+import type { HeaderFields, HpackDecoder } from "./http2/hpack-decoder.ts";
+import { type RequestHead, withTimeout } from "./request.ts";
 
 /** Blocks kept: the methods that a client calls in turn, some with and without a deadline. */
 const BLOCKS_MAX = 8;

@@ -2,13 +2,13 @@
  * A request's decoded header block, checked against RFC 9113 §8 and the gRPC specification, and matched with a handler.
  * One such value serves every call with the same block, so it must never hold anything of a single call.
  */
-import type { HeaderFields } from "./http2/hpack-decoder.js";
-import { MethodCounts } from "./terms/call-counts.js";
-import type { Caller } from "./terms/caller.js";
-import { EMPTY_METADATA, fieldOf, type Metadata, metadataFromFields } from "./terms/metadata.js";
-import type { GrpcServices, Rejection, StreamHandler, UnaryHandler } from "./terms/service.js";
-import { GRPC_STATUS } from "./terms/status.js";
-import { parseTimeout } from "./timeout.js";
+import type { HeaderFields } from "./http2/hpack-decoder.ts";
+import { MethodCounts } from "./terms/call-counts.ts";
+import type { Caller } from "./terms/caller.ts";
+import { EMPTY_METADATA, fieldOf, type Metadata, metadataFromFields } from "./terms/metadata.ts";
+import type { GrpcServices, Rejection, StreamHandler, UnaryHandler } from "./terms/service.ts";
+import { GRPC_STATUS } from "./terms/status.ts";
+import { parseTimeout } from "./timeout.ts";
 
 export interface Origins {
   /** Whether the operator lets pages of `origin` call as programs do. */

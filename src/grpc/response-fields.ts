@@ -1,6 +1,6 @@
 /** The header fields of responses, as the gRPC specification orders them. No state. */
-import { appendMetadata, type Metadata } from "./terms/metadata.js";
-import { encodeStatusMessage, GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
+import { appendMetadata, type Metadata } from "./terms/metadata.ts";
+import { encodeStatusMessage, GRPC_STATUS, type GrpcStatus } from "./terms/status.ts";
 
 /** A status message is cut here: it is for people, and header lists are bounded at the other end. */
 export const STATUS_MESSAGE_CHARACTERS_MAX = 2048;

@@ -3,25 +3,25 @@
  * receive window, its reader and its send queue. Must never call a handler back after the call has ended.
  */
 
-import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.js";
-import { Queue } from "../base/queue.js";
-import type { Backlog } from "./backlog.js";
-import type { Deadlines } from "./deadlines.js";
-import { Gzipped } from "./gzipped.js";
-import { endsWithConnection, type HalfMessageHost } from "./half-message.js";
-import { ERROR, readU32 } from "./http2/frames.js";
-import { SendQueue } from "./http2/sender.js";
-import { RECEIVE_STREAM_WINDOW } from "./http2/session.js";
-import { giveBack } from "./http2/spares.js";
-import { unpooled } from "./http2/unpooled.js";
-import type { Intake } from "./intake.js";
-import { MessageReader, tooLarge } from "./message-reader.js";
-import { type RequestHead, requestMetadata } from "./request.js";
-import { type End, headerFields, trailerFields, trailersOnlyFields } from "./response-fields.js";
-import type { Caller } from "./terms/caller.js";
-import { EMPTY_METADATA, fieldOf, type Metadata } from "./terms/metadata.js";
-import type { CancelReason, Outflow, Rejection, ServerStream, Tally, Unhandled } from "./terms/service.js";
-import { GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
+import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.ts";
+import { Queue } from "../base/queue.ts";
+import type { Backlog } from "./backlog.ts";
+import type { Deadlines } from "./deadlines.ts";
+import { Gzipped } from "./gzipped.ts";
+import { endsWithConnection, type HalfMessageHost } from "./half-message.ts";
+import { ERROR, readU32 } from "./http2/frames.ts";
+import { SendQueue } from "./http2/sender.ts";
+import { RECEIVE_STREAM_WINDOW } from "./http2/session.ts";
+import { giveBack } from "./http2/spares.ts";
+import { unpooled } from "./http2/unpooled.ts";
+import type { Intake } from "./intake.ts";
+import { MessageReader, tooLarge } from "./message-reader.ts";
+import { type RequestHead, requestMetadata } from "./request.ts";
+import { type End, headerFields, trailerFields, trailersOnlyFields } from "./response-fields.ts";
+import type { Caller } from "./terms/caller.ts";
+import { EMPTY_METADATA, fieldOf, type Metadata } from "./terms/metadata.ts";
+import type { CancelReason, Outflow, Rejection, ServerStream, Tally, Unhandled } from "./terms/service.ts";
+import { GRPC_STATUS, type GrpcStatus } from "./terms/status.ts";
 
 /** The memory charged for a call, besides its messages and headers. */
 const CALL_BYTES = 1024;

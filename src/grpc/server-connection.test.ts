@@ -4,13 +4,13 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { concatBytes } from "../base/bytes.js";
-import { ERROR, encodeFrame, FLAG, FRAME, readU32 } from "./http2/frames.js";
-import { RECENT_STREAMS_MAX } from "./http2/recent-streams.js";
-import { STATUS_MESSAGE_CHARACTERS_MAX } from "./response-fields.js";
-import { GRPC_STATUS } from "./terms/status.js";
-import { testServices } from "./testing/services.js";
-import { dataFrame, grpcMessage, messagesOf, REQUEST_FIELDS, requestFields, type SeenFrame, u32, WireClient } from "./testing/wire.js";
+import { concatBytes } from "../base/bytes.ts";
+import { ERROR, encodeFrame, FLAG, FRAME, readU32 } from "./http2/frames.ts";
+import { RECENT_STREAMS_MAX } from "./http2/recent-streams.ts";
+import { STATUS_MESSAGE_CHARACTERS_MAX } from "./response-fields.ts";
+import { GRPC_STATUS } from "./terms/status.ts";
+import { testServices } from "./testing/services.ts";
+import { dataFrame, grpcMessage, messagesOf, REQUEST_FIELDS, requestFields, type SeenFrame, u32, WireClient } from "./testing/wire.ts";
 
 const HELLO = Buffer.from("hello");
 const HOLD = requestFields("/test.Service/Hold");

@@ -4,34 +4,34 @@
  * and a request that is not gRPC is an `HttpStream`. Must never throw on what a client sent, nor let one call's end touch another's.
  */
 
-import { assert } from "../base/assert.js";
-import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.js";
-import { Backlog } from "./backlog.js";
-import { CallPace, HTTP_ANSWERS } from "./call-pace.js";
-import { Deadlines, TIMEOUT_MS_MAX } from "./deadlines.js";
-import { HttpFlows } from "./http-flows.js";
-import { HttpStream, type PortServices } from "./http-stream.js";
-import { LATER_CANCEL_COST } from "./http2/flood-guard.js";
-import { frameFlags, frameStream, frameType } from "./http2/frame-reader.js";
-import { ERROR, FLAG, FRAME, FRAME_HEADER_BYTES, readU24, readU32, SETTING, STREAM_ID_MAX, WINDOW_DEFAULT } from "./http2/frames.js";
-import type { HeaderFields } from "./http2/hpack-decoder.js";
-import { RecentStreams } from "./http2/recent-streams.js";
-import type { SendQueue } from "./http2/sender.js";
-import { RECEIVE_FRAME_BYTES_MAX, RECEIVE_STREAM_WINDOW, Session, type SessionPort, type SessionRole } from "./http2/session.js";
-import { Intake } from "./intake.js";
-import { KeepAlive } from "./keep-alive.js";
-import { OpenCalls } from "./open-calls.js";
-import { checkTrailers, type RequestHead, readRequest } from "./request.js";
-import { RequestCache } from "./request-cache.js";
-import type { End } from "./response-fields.js";
-import { type CallHost, ServerCall } from "./server-call.js";
-import type { Caller } from "./terms/caller.js";
-import type { GrpcLimits } from "./terms/limits.js";
-import { EMPTY_METADATA, type Metadata } from "./terms/metadata.js";
-import type { CancelReason, Outflow, Rejection, Responder, Tally, Unhandled } from "./terms/service.js";
-import { GRPC_STATUS, type GrpcStatus } from "./terms/status.js";
-import { tallied } from "./terms/tallied.js";
-import { UnaryReplies } from "./unary-replies.js";
+import { assert } from "../base/assert.ts";
+import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.ts";
+import { Backlog } from "./backlog.ts";
+import { CallPace, HTTP_ANSWERS } from "./call-pace.ts";
+import { Deadlines, TIMEOUT_MS_MAX } from "./deadlines.ts";
+import { HttpFlows } from "./http-flows.ts";
+import { HttpStream, type PortServices } from "./http-stream.ts";
+import { LATER_CANCEL_COST } from "./http2/flood-guard.ts";
+import { frameFlags, frameStream, frameType } from "./http2/frame-reader.ts";
+import { ERROR, FLAG, FRAME, FRAME_HEADER_BYTES, readU24, readU32, SETTING, STREAM_ID_MAX, WINDOW_DEFAULT } from "./http2/frames.ts";
+import type { HeaderFields } from "./http2/hpack-decoder.ts";
+import { RecentStreams } from "./http2/recent-streams.ts";
+import type { SendQueue } from "./http2/sender.ts";
+import { RECEIVE_FRAME_BYTES_MAX, RECEIVE_STREAM_WINDOW, Session, type SessionPort, type SessionRole } from "./http2/session.ts";
+import { Intake } from "./intake.ts";
+import { KeepAlive } from "./keep-alive.ts";
+import { OpenCalls } from "./open-calls.ts";
+import { checkTrailers, type RequestHead, readRequest } from "./request.ts";
+import { RequestCache } from "./request-cache.ts";
+import type { End } from "./response-fields.ts";
+import { type CallHost, ServerCall } from "./server-call.ts";
+import type { Caller } from "./terms/caller.ts";
+import type { GrpcLimits } from "./terms/limits.ts";
+import { EMPTY_METADATA, type Metadata } from "./terms/metadata.ts";
+import type { CancelReason, Outflow, Rejection, Responder, Tally, Unhandled } from "./terms/service.ts";
+import { GRPC_STATUS, type GrpcStatus } from "./terms/status.ts";
+import { tallied } from "./terms/tallied.ts";
+import { UnaryReplies } from "./unary-replies.ts";
 
 /** HEADERS flags of the fast path: nothing but the priority that some clients send. */
 const PRIORITY_HEADERS = FLAG.END_HEADERS | FLAG.PRIORITY;

@@ -7,12 +7,12 @@ import { once } from "node:events";
 import { createConnection } from "node:net";
 import { after, before, test } from "node:test";
 import { Client, credentials, Metadata, type ServiceError, status } from "@grpc/grpc-js";
-import { encodeFrame, encodeSettings, FLAG, FRAME, PREFACE, SETTING } from "./http2/frames.js";
-import { HpackDecoder } from "./http2/hpack-decoder.js";
-import { HpackEncoder } from "./http2/hpack-encoder.js";
-import { GrpcServer } from "./server.js";
-import { type ServiceLog, testServices } from "./testing/services.js";
-import { dataFrame, grpcMessage, parseFrames, requestFields, u32 } from "./testing/wire.js";
+import { encodeFrame, encodeSettings, FLAG, FRAME, PREFACE, SETTING } from "./http2/frames.ts";
+import { HpackDecoder } from "./http2/hpack-decoder.ts";
+import { HpackEncoder } from "./http2/hpack-encoder.ts";
+import { GrpcServer } from "./server.ts";
+import { type ServiceLog, testServices } from "./testing/services.ts";
+import { dataFrame, grpcMessage, parseFrames, requestFields, u32 } from "./testing/wire.ts";
 
 const same = (bytes: Buffer): Buffer => bytes;
 

@@ -4,23 +4,23 @@
  */
 
 import { createServer, type Server, type Socket } from "node:net";
-import { socketPathOf } from "../base/address.js";
-import { bind } from "./bind.js";
-import { Connections, type Conversation } from "./connections.js";
-import { HeldHandshakes } from "./held-handshakes.js";
-import type { PortServices } from "./http-stream.js";
-import { PREFACE } from "./http2/frames.js";
-import { sniffProtocol } from "./http2/sniff.js";
-import { SocketLink } from "./http2/socket-link.js";
-import { unpooled } from "./http2/unpooled.js";
-import { DEFAULT_LIMITS } from "./limits.js";
-import { isFromThisMachine } from "./own-address.js";
-import { whenLate } from "./patience.js";
-import { ServerConnection } from "./server-connection.js";
-import { type AddressTraits, type Caller, callerOf, originOf } from "./terms/caller.js";
-import { type GrpcLimits, SOCKET_BYTES_HIGH } from "./terms/limits.js";
-import { HandshakePace } from "./tls/handshake-pace.js";
-import type { TlsServer } from "./tls/server.js";
+import { socketPathOf } from "../base/address.ts";
+import { bind } from "./bind.ts";
+import { Connections, type Conversation } from "./connections.ts";
+import { HeldHandshakes } from "./held-handshakes.ts";
+import type { PortServices } from "./http-stream.ts";
+import { PREFACE } from "./http2/frames.ts";
+import { sniffProtocol } from "./http2/sniff.ts";
+import { SocketLink } from "./http2/socket-link.ts";
+import { unpooled } from "./http2/unpooled.ts";
+import { DEFAULT_LIMITS } from "./limits.ts";
+import { isFromThisMachine } from "./own-address.ts";
+import { whenLate } from "./patience.ts";
+import { ServerConnection } from "./server-connection.ts";
+import { type AddressTraits, type Caller, callerOf, originOf } from "./terms/caller.ts";
+import { type GrpcLimits, SOCKET_BYTES_HIGH } from "./terms/limits.ts";
+import { HandshakePace } from "./tls/handshake-pace.ts";
+import type { TlsServer } from "./tls/server.ts";
 
 export interface GrpcServerOptions extends PortServices {
   /** Whether a caller is another server of this cluster, and so exempt from the overall limits. Default: no caller is. */

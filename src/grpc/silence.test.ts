@@ -1,9 +1,9 @@
 /** A connection whose other side vanished silently: ended by the client itself, but never while anything still comes. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { ClientConnection, SILENCE_MS } from "./client-connection.js";
-import { encodeFrame, FRAME } from "./http2/frames.js";
-import { TestPort } from "./testing/wire.js";
+import { ClientConnection, SILENCE_MS } from "./client-connection.ts";
+import { encodeFrame, FRAME } from "./http2/frames.ts";
+import { TestPort } from "./testing/wire.ts";
 
 const TIMEOUT_MS = 100;
 

@@ -5,12 +5,12 @@ import { readFileSync } from "node:fs";
 import { connect as connectHttp2, createSecureServer, createServer, type Http2Session, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo, Server } from "node:net";
 import { type TestContext, test } from "node:test";
-import { connect } from "./client.js";
-import { GrpcServer } from "./server.js";
-import { GRPC_STATUS } from "./terms/status.js";
-import { testServices } from "./testing/services.js";
-import { grpcMessage, u32 } from "./testing/wire.js";
-import type { Security } from "./tls/client.js";
+import { connect } from "./client.ts";
+import { GrpcServer } from "./server.ts";
+import { GRPC_STATUS } from "./terms/status.ts";
+import { testServices } from "./testing/services.ts";
+import { grpcMessage, u32 } from "./testing/wire.ts";
+import type { Security } from "./tls/client.ts";
 
 const BYTES = 3_000_000;
 const WINDOWS = [70_000, 200_000, 900_000];

@@ -3,14 +3,14 @@
  * through a queue. Must never put an error in the place of a reply: it may be that of a write.
  */
 
-import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.js";
-import { endsWithConnection, type HalfMessageHost } from "./half-message.js";
-import { copySmall, FLAG, FRAME, FRAME_HEADER_BYTES, WINDOW_MAX, writeFrameHeader, writeU32 } from "./http2/frames.js";
-import { RepeatedBlock } from "./http2/hpack-encoder.js";
-import { SendQueue } from "./http2/sender.js";
-import type { Session } from "./http2/session.js";
-import { type End, OK_HEADERS, OK_TRAILERS, trailerFields, trailersOnlyFields } from "./response-fields.js";
-import type { Outflow } from "./terms/service.js";
+import { MESSAGE_PREFIX_BYTES } from "../base/message-prefix.ts";
+import { endsWithConnection, type HalfMessageHost } from "./half-message.ts";
+import { copySmall, FLAG, FRAME, FRAME_HEADER_BYTES, WINDOW_MAX, writeFrameHeader, writeU32 } from "./http2/frames.ts";
+import { RepeatedBlock } from "./http2/hpack-encoder.ts";
+import { SendQueue } from "./http2/sender.ts";
+import type { Session } from "./http2/session.ts";
+import { type End, OK_HEADERS, OK_TRAILERS, trailerFields, trailersOnlyFields } from "./response-fields.ts";
+import type { Outflow } from "./terms/service.ts";
 
 export class UnaryReplies {
   private readonly host: HalfMessageHost;

@@ -1,11 +1,11 @@
 /** The server's errors for requests that no handler has seen (`Unhandled`), with frames written and read by hand. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FRAME } from "./http2/frames.js";
-import type { Unhandled } from "./terms/service.js";
-import { GRPC_STATUS } from "./terms/status.js";
-import { testServices } from "./testing/services.js";
-import { dataFrame, grpcMessage, requestFields, WireClient } from "./testing/wire.js";
+import { FRAME } from "./http2/frames.ts";
+import type { Unhandled } from "./terms/service.ts";
+import { GRPC_STATUS } from "./terms/status.ts";
+import { testServices } from "./testing/services.ts";
+import { dataFrame, grpcMessage, requestFields, WireClient } from "./testing/wire.ts";
 
 const HELLO = Buffer.from("hello");
 const HOLD = requestFields("/test.Service/Hold");

@@ -1,8 +1,8 @@
 /** The fields `access` and `cluster_settings` of the status: what a new member must be given, so that it behaves like this server. */
-import { isLoopback, isPublicHost, splitAddress } from "../base/address.js";
-import { LIMITS, type ServerConfig, type SharedKey } from "../core/server/terms/config.js";
-import { usualSecretFile } from "./settings/secret-file.js";
-import { SETTINGS, type Setting } from "./settings/settings.js";
+import { isLoopback, isPublicHost, splitAddress } from "../base/address.ts";
+import { LIMITS, type ServerConfig, type SharedKey } from "../core/server/terms/config.ts";
+import { usualSecretFile } from "./settings/secret-file.ts";
+import { SETTINGS, type Setting } from "./settings/settings.ts";
 
 /** Null if the setting is not set, and undefined if it has no effect on this server. */
 type Value = string | number | readonly string[] | null | undefined;

@@ -3,9 +3,9 @@ import { equal } from "node:assert/strict";
 import dns from "node:dns/promises";
 import { syncBuiltinESMExports } from "node:module";
 import { test } from "node:test";
-import { findAlias } from "./alias.js";
-import { resolveServerConfig } from "./settings/server-config.js";
-import { readSources } from "./settings/sources/read-sources.js";
+import { findAlias } from "./alias.ts";
+import { resolveServerConfig } from "./settings/server-config.ts";
+import { readSources } from "./settings/sources/read-sources.ts";
 
 test("a new server never takes the entry of another --name, though stale DNS leads that one to it", async (t) => {
   const names: Record<string, string> = { "a.test": "127.0.0.1", "b.test": "127.0.0.2" };

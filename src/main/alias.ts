@@ -1,9 +1,9 @@
 /** Servers know each other by the text of an address. etcd's flags may spell one server in two ways, which etcd compares by resolving them. */
 import { setTimeout as delay } from "node:timers/promises";
-import { isSameAddress, joinAddress, lowestAddress, splitAddress } from "../base/address.js";
-import type { ServerConfig } from "../core/server/terms/config.js";
-import type { Logger } from "../core/server/terms/logger.js";
-import { lookUp } from "./adapters/name-lookup.js";
+import { isSameAddress, joinAddress, lowestAddress, splitAddress } from "../base/address.ts";
+import type { ServerConfig } from "../core/server/terms/config.ts";
+import type { Logger } from "../core/server/terms/logger.ts";
+import { lookUp } from "./adapters/name-lookup.ts";
 
 /** How long a new server waits for its name to follow it. DNS in Kubernetes keeps an answer for this long. */
 const NAME_WAIT_MS = 30_000;

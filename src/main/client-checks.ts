@@ -2,13 +2,13 @@
  * Keeps a new server out of a cluster whose clients it would check less than the others do: it would give them the same keys. Servers
  * name their checks in a header of their streams. No message reaches a new server before that header, so it has not joined yet.
  */
-import type { Server } from "../core/server/server.js";
-import type { ServerConfig } from "../core/server/terms/config.js";
-import type { Logger } from "../core/server/terms/logger.js";
-import { type Metadata, metadataGet } from "../grpc/terms/metadata.js";
-import { EXIT } from "../terminal/errors.js";
-import { accessSettings } from "./access-settings.js";
-import { SettingError } from "./settings/raw-settings.js";
+import type { Server } from "../core/server/server.ts";
+import type { ServerConfig } from "../core/server/terms/config.ts";
+import type { Logger } from "../core/server/terms/logger.ts";
+import { type Metadata, metadataGet } from "../grpc/terms/metadata.ts";
+import { EXIT } from "../terminal/errors.ts";
+import { accessSettings } from "./access-settings.ts";
+import { SettingError } from "./settings/raw-settings.ts";
 
 /** Servers that do not know it ignore it. */
 const HEADER = "synod-client-checks";

@@ -1,7 +1,7 @@
 /** The lines that launchers of etcd wait for. They match the words, so none may change. */
-import { joinAddress } from "../base/address.js";
-import type { ServerConfig } from "../core/server/terms/config.js";
-import type { LogFields, Logger } from "../core/server/terms/logger.js";
+import { joinAddress } from "../base/address.ts";
+import type { ServerConfig } from "../core/server/terms/config.ts";
+import type { LogFields, Logger } from "../core/server/terms/logger.ts";
 
 type Line = readonly [text: string, fields?: LogFields];
 

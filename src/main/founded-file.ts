@@ -1,11 +1,11 @@
 /** The setting `founded_file`: a mark outside the data directory that outlives its loss, and keeps an empty server from founding a cluster. */
 import { statSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
-import { codeOf, messageOf } from "../base/errors.js";
-import { until } from "../core/server/lifecycle/waiting.js";
-import type { Server } from "../core/server/server.js";
-import type { ServerConfig } from "../core/server/terms/config.js";
-import type { Logger } from "../core/server/terms/logger.js";
+import { codeOf, messageOf } from "../base/errors.ts";
+import { until } from "../core/server/lifecycle/waiting.ts";
+import type { Server } from "../core/server/server.ts";
+import type { ServerConfig } from "../core/server/terms/config.ts";
+import type { Logger } from "../core/server/terms/logger.ts";
 
 const TEXT = "A cluster of Synod has been founded. While this file exists, a server with an empty data directory only joins it.\n";
 const RISK = "Until it exists, servers that have all lost their data bootstrap a new cluster";

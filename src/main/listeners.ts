@@ -1,11 +1,11 @@
 /** What each address for clients serves, and to whom. The server, its startup port and `synod migrate` all go by this. */
 
-import { isPublicHost, isWildcard, joinAddress } from "../base/address.js";
-import type { CertificateFiles, ListenAddress, ServerConfig } from "../core/server/terms/config.js";
-import type { AddressTraits } from "../grpc/terms/caller.js";
-import { certificatesIn, hasChain } from "../grpc/tls/chain.js";
-import { readKeyText } from "../terminal/input/file.js";
-import { CLIENT_SETTINGS, readCertificates } from "./tls/certificate-files.js";
+import { isPublicHost, isWildcard, joinAddress } from "../base/address.ts";
+import type { CertificateFiles, ListenAddress, ServerConfig } from "../core/server/terms/config.ts";
+import type { AddressTraits } from "../grpc/terms/caller.ts";
+import { certificatesIn, hasChain } from "../grpc/tls/chain.ts";
+import { readKeyText } from "../terminal/input/file.ts";
+import { CLIENT_SETTINGS, readCertificates } from "./tls/certificate-files.ts";
 
 export type Listener = { readonly host: string; readonly port: number; readonly traits: AddressTraits };
 

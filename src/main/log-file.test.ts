@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { append, type Rotation, rotateIfFull } from "./log-file.js";
+import { append, type Rotation, rotateIfFull } from "./log-file.ts";
 
 const root = mkdtempSync(join(tmpdir(), "synod-log-"));
 after(() => rmSync(root, { recursive: true }));

@@ -15,7 +15,7 @@ import { readdir, rm, stat } from "node:fs/promises";
 import { join, parse } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
-import type { ServerConfig } from "../core/server/terms/config.js";
+import type { ServerConfig } from "../core/server/terms/config.ts";
 
 /** As etcd makes its log file, so that collectors under another user can read it. */
 const FILE_MODE = 0o644;

@@ -1,7 +1,7 @@
 /** The forms of a log line, with a hostile message. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { jsonLine, prettyLine, zapLine } from "./logger.js";
+import { jsonLine, prettyLine, zapLine } from "./logger.ts";
 
 const TIME = new Date("2026-12-01T12:00:01.123Z");
 const ENTRY = { level: "warn", server: "a:1", code: "peer-refused", message: "its name is x\n12:00 \u001b[2J" } as const;

@@ -1,11 +1,11 @@
 /** The server's log: one line of JSON for machines, or one readable line for people. */
 
 import { writeSync } from "node:fs";
-import type { LogCode } from "../base/log-codes.js";
-import type { LogLevel, ServerConfig } from "../core/server/terms/config.js";
-import type { LogFields, Logger } from "../core/server/terms/logger.js";
-import { withEtcdReady } from "./etcd-ready.js";
-import { append, rotateIfFull } from "./log-file.js";
+import type { LogCode } from "../base/log-codes.ts";
+import type { LogLevel, ServerConfig } from "../core/server/terms/config.ts";
+import type { LogFields, Logger } from "../core/server/terms/logger.ts";
+import { withEtcdReady } from "./etcd-ready.ts";
+import { append, rotateIfFull } from "./log-file.ts";
 
 const STREAMS = { stderr: ["stderr"], stdout: ["stdout"], both: ["stderr", "stdout"], journal: ["stderr"] } as const;
 const DESCRIPTORS = { stdout: 1, stderr: 2 };

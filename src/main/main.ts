@@ -3,21 +3,21 @@
  * and may kill the process. An embedded server must never do any of this.
  */
 
-import type { ServerConfig } from "../core/server/terms/config.js";
-import type { Logger } from "../core/server/terms/logger.js";
-import { StorageFailure } from "../core/storage/storage-failure.js";
-import { NodeFileSystem } from "./adapters/node-file-system.js";
-import { NodeRandom } from "./adapters/node-random.js";
-import { assemble, type RunningServer } from "./assemble.js";
-import { type Disk, openDisk } from "./directory/disk.js";
-import { type StartServer, startRejoining } from "./directory/rejoin.js";
-import { openWhenFree } from "./directory/wait-for-lock.js";
-import { createLogger } from "./logger.js";
-import { StartupPort } from "./startup-port.js";
-import { Supervisor } from "./supervisor.js";
-import { reportToSystemd } from "./systemd.js";
-import { Credentials } from "./tls/credentials.js";
-import { provideSelfSigned } from "./tls/self-signed.js";
+import type { ServerConfig } from "../core/server/terms/config.ts";
+import type { Logger } from "../core/server/terms/logger.ts";
+import { StorageFailure } from "../core/storage/storage-failure.ts";
+import { NodeFileSystem } from "./adapters/node-file-system.ts";
+import { NodeRandom } from "./adapters/node-random.ts";
+import { assemble, type RunningServer } from "./assemble.ts";
+import { type Disk, openDisk } from "./directory/disk.ts";
+import { type StartServer, startRejoining } from "./directory/rejoin.ts";
+import { openWhenFree } from "./directory/wait-for-lock.ts";
+import { createLogger } from "./logger.ts";
+import { StartupPort } from "./startup-port.ts";
+import { Supervisor } from "./supervisor.ts";
+import { reportToSystemd } from "./systemd.ts";
+import { Credentials } from "./tls/credentials.ts";
+import { provideSelfSigned } from "./tls/self-signed.ts";
 
 /** The input of `runServer`. */
 export type Start = {

@@ -1,12 +1,12 @@
 /** Decides at each Hello whether the stream of another server is heard. */
-import type { Objection, PeerLinks } from "../core/links/peer-links.js";
-import type { Server } from "../core/server/server.js";
-import type { ServerConfig } from "../core/server/terms/config.js";
-import type { Logger } from "../core/server/terms/logger.js";
-import { tokenInHeaders } from "./adapters/grpc-peer-transport.js";
-import { endsLaxStart } from "./client-checks.js";
-import type { Disk } from "./directory/disk.js";
-import { namesHostOf, type PeerCall, type PeerProof } from "./tls/peer-proof.js";
+import type { Objection, PeerLinks } from "../core/links/peer-links.ts";
+import type { Server } from "../core/server/server.ts";
+import type { ServerConfig } from "../core/server/terms/config.ts";
+import type { Logger } from "../core/server/terms/logger.ts";
+import { tokenInHeaders } from "./adapters/grpc-peer-transport.ts";
+import { endsLaxStart } from "./client-checks.ts";
+import type { Disk } from "./directory/disk.ts";
+import { namesHostOf, type PeerCall, type PeerProof } from "./tls/peer-proof.ts";
 
 export type ScreenOptions = {
   readonly config: ServerConfig;

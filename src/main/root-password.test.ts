@@ -1,11 +1,11 @@
 /** Who hears the warnings of RootPasswordCheck. The test plays the server around a real store. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { Passwords } from "../api/rpc/auth/passwords.js";
-import { nodePorts } from "../api/testing/users-of.js";
-import { Store } from "../core/kv/store.js";
-import { storeWith } from "../core/kv/testing/users.js";
-import { RootPasswordCheck } from "./root-password.js";
+import { Passwords } from "../api/rpc/auth/passwords.ts";
+import { nodePorts } from "../api/testing/users-of.ts";
+import { Store } from "../core/kv/store.ts";
+import { storeWith } from "../core/kv/testing/users.ts";
+import { RootPasswordCheck } from "./root-password.ts";
 
 test("only root is warned of its password, and everybody that users are off", async (t) => {
   const passwords = new Passwords({ ...nodePorts(), cost: 4 });

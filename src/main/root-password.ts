@@ -2,13 +2,13 @@
  * Warns if the root password that a server was given does not let root in: it counts only when a cluster is founded, and only one
  * founder's does. It must never say anything about the password to a caller who is not root.
  */
-import { isBcryptHash, type Passwords } from "../api/rpc/auth/passwords.js";
-import { MICROS_A_MILLI } from "../base/time.js";
-import { utf8Decode } from "../base/utf8.js";
-import type { Auth } from "../core/kv/auth/auth-table.js";
-import { ROOT } from "../core/kv/auth/model.js";
-import type { Server } from "../core/server/server.js";
-import type { Logger } from "../core/server/terms/logger.js";
+import { isBcryptHash, type Passwords } from "../api/rpc/auth/passwords.ts";
+import { MICROS_A_MILLI } from "../base/time.ts";
+import { utf8Decode } from "../base/utf8.ts";
+import type { Auth } from "../core/kv/auth/auth-table.ts";
+import { ROOT } from "../core/kv/auth/model.ts";
+import type { Server } from "../core/server/server.ts";
+import type { Logger } from "../core/server/terms/logger.ts";
 
 /** The time for one read, and the pause before the next one. */
 const READ_MS = 5000;

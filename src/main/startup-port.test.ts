@@ -1,7 +1,7 @@
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { isKept } from "../core/server/testing/is-kept.js";
-import { StartupPort } from "./startup-port.js";
+import { isKept } from "../core/server/testing/is-kept.ts";
+import { StartupPort } from "./startup-port.ts";
 
 test("a closed port lets go of the store whose progress it told", async () => {
   const port = new StartupPort();

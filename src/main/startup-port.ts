@@ -3,14 +3,14 @@
  * secret: etcd's clients send calls to every server that they can connect to, and do not repeat a refused write elsewhere.
  */
 
-import { admissionOf } from "../api/services.js";
-import type { ServerConfig } from "../core/server/terms/config.js";
-import { GrpcServer } from "../grpc/server.js";
-import { NodeClock } from "./adapters/node-clock.js";
-import { Gateway } from "./http/gateway.js";
-import { startupPages, startupServices } from "./http/startup.js";
-import { clientListeners } from "./listeners.js";
-import type { Credentials } from "./tls/credentials.js";
+import { admissionOf } from "../api/services.ts";
+import type { ServerConfig } from "../core/server/terms/config.ts";
+import { GrpcServer } from "../grpc/server.ts";
+import { NodeClock } from "./adapters/node-clock.ts";
+import { Gateway } from "./http/gateway.ts";
+import { startupPages, startupServices } from "./http/startup.ts";
+import { clientListeners } from "./listeners.ts";
+import type { Credentials } from "./tls/credentials.ts";
 
 /** A start that is shorter opens each port only once. */
 const LONG_START_MS = 1000;

@@ -3,15 +3,15 @@
  * server that was started in another way has no channel, so it can never be given a fault. All faults end when `synod up` does.
  */
 
-import type { ApiError } from "../api/rpc/terms/synod-errors.js";
-import type { TrialCall } from "../api/synod/trial-service.js";
-import type { FileSystem } from "../core/ports/file.js";
-import type { PeerNetwork } from "../core/ports/peer-network.js";
-import type { ServerConfig } from "../core/server/terms/config.js";
-import type { Logger, MessageLine } from "../core/server/terms/logger.js";
-import { GRPC_STATUS } from "../grpc/terms/status.js";
-import { CutNetwork } from "./adapters/cut-network.js";
-import { SlowDisk } from "./adapters/slow-disk.js";
+import type { ApiError } from "../api/rpc/terms/synod-errors.ts";
+import type { TrialCall } from "../api/synod/trial-service.ts";
+import type { FileSystem } from "../core/ports/file.ts";
+import type { PeerNetwork } from "../core/ports/peer-network.ts";
+import type { ServerConfig } from "../core/server/terms/config.ts";
+import type { Logger, MessageLine } from "../core/server/terms/logger.ts";
+import { GRPC_STATUS } from "../grpc/terms/status.ts";
+import { CutNetwork } from "./adapters/cut-network.ts";
+import { SlowDisk } from "./adapters/slow-disk.ts";
 
 /** Set by `synod up` for its servers, which then wait for its first message. */
 export const UP_VARIABLE = "SYNOD_UP";

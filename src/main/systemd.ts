@@ -5,8 +5,8 @@
  */
 import { execFileSync } from "node:child_process";
 import { writeSync } from "node:fs";
-import type { Logger } from "../core/server/terms/logger.js";
-import type { RunningServer } from "./assemble.js";
+import type { Logger } from "../core/server/terms/logger.ts";
+import type { RunningServer } from "./assemble.ts";
 
 /** The server stands still while `systemd-notify` runs. */
 const HELPER_MS_MAX = 2000;

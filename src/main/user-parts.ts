@@ -2,22 +2,22 @@
 
 import { statSync } from "node:fs";
 import { appendFile } from "node:fs/promises";
-import { Audit } from "../api/rpc/audit/audit.js";
-import { PASSWORD_BYTES_MAX, Passwords } from "../api/rpc/auth/passwords.js";
-import type { UsersOptions } from "../api/rpc/auth/users.js";
-import { decodeFile } from "../base/encoding.js";
-import { messageOf } from "../base/errors.js";
-import type { ServerConfig } from "../core/server/terms/config.js";
-import type { Logger } from "../core/server/terms/logger.js";
-import { readingHint } from "../terminal/errors.js";
-import { readInput, readKeyText } from "../terminal/input/file.js";
-import type { Jwt } from "./adapters/jwt.js";
-import { NodeClock } from "./adapters/node-clock.js";
-import { NodeCrypto } from "./adapters/node-crypto.js";
-import { NodeRandom } from "./adapters/node-random.js";
-import { RootPasswordCheck } from "./root-password.js";
-import { refuseEmptyPassword } from "./settings/closing.js";
-import { SettingError } from "./settings/raw-settings.js";
+import { Audit } from "../api/rpc/audit/audit.ts";
+import { PASSWORD_BYTES_MAX, Passwords } from "../api/rpc/auth/passwords.ts";
+import type { UsersOptions } from "../api/rpc/auth/users.ts";
+import { decodeFile } from "../base/encoding.ts";
+import { messageOf } from "../base/errors.ts";
+import type { ServerConfig } from "../core/server/terms/config.ts";
+import type { Logger } from "../core/server/terms/logger.ts";
+import { readingHint } from "../terminal/errors.ts";
+import { readInput, readKeyText } from "../terminal/input/file.ts";
+import type { Jwt } from "./adapters/jwt.ts";
+import { NodeClock } from "./adapters/node-clock.ts";
+import { NodeCrypto } from "./adapters/node-crypto.ts";
+import { NodeRandom } from "./adapters/node-random.ts";
+import { RootPasswordCheck } from "./root-password.ts";
+import { refuseEmptyPassword } from "./settings/closing.ts";
+import { SettingError } from "./settings/raw-settings.ts";
 
 /** `rootPasswordHash`: only for a server that may found a cluster. */
 export type UserParts = Pick<UsersOptions, "passwords" | "audit" | "random" | "crypto"> & {
@@ -68,7 +68,7 @@ async function jwtOf({ jwtMethod: method, jwtKey, jwtPublicKey }: ServerConfig):
     attempt(setting, () => (method.startsWith("HS") ? readInput(path, "settings") : Buffer.from(readKeyText(path))));
   const privateKey = jwtKey === null ? null : await read("jwt_key", jwtKey);
   const publicKey = jwtPublicKey === null ? null : await read("jwt_public_key", jwtPublicKey);
-  const { Jwt } = await import("./adapters/jwt.js");
+  const { Jwt } = await import("./adapters/jwt.ts");
   const remedy = `one pair of keys for ${method}, without a passphrase; docs/reference/access.md shows how to make it`;
   return attempt([jwtKey, jwtPublicKey].filter(Boolean).join(" with "), () => Jwt.open({ method, privateKey, publicKey }), remedy);
 }

@@ -1,9 +1,9 @@
 /** The address at which a browser shows the cluster, with the token that lets the page change something. */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { MILLIS_A_SECOND } from "../base/time.js";
-import { parseSecrets } from "../grpc/tls/secret.js";
-import { makeToken, TOKEN_MS } from "./http/token.js";
+import { MILLIS_A_SECOND } from "../base/time.ts";
+import { parseSecrets } from "../grpc/tls/secret.ts";
+import { makeToken, TOKEN_MS } from "./http/token.ts";
 
 /** A timer may fire a little early by the wall clock. */
 const TIMER_SLACK_MS = 5;

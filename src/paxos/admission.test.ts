@@ -4,18 +4,18 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isKnownPeer, maySay } from "./admission.js";
-import { nominationDue } from "./liveness/election.js";
-import { renewGrant } from "./liveness/grant.js";
-import { takeIdentity } from "./membership/founding.js";
-import { nextTieBreak, type ReplicaState, step } from "./replica.js";
-import { isCounted, isKin } from "./safety/peers.js";
-import { ballot } from "./terms/ballot.js";
-import { NOOP_BATCH } from "./terms/batch.js";
-import { clusterId, type Lineage, NO_LINEAGE, replicaId, SLOT_ZERO, slot } from "./terms/ids.js";
-import type { Message } from "./terms/message.js";
-import { tickUntil } from "./testing/lone-replica.js";
-import { acquainted, headerOf, hearHello, hearPing, IDENTITY, LINEAGE, N2, newServer } from "./testing/two-members.js";
+import { isKnownPeer, maySay } from "./admission.ts";
+import { nominationDue } from "./liveness/election.ts";
+import { renewGrant } from "./liveness/grant.ts";
+import { takeIdentity } from "./membership/founding.ts";
+import { nextTieBreak, type ReplicaState, step } from "./replica.ts";
+import { isCounted, isKin } from "./safety/peers.ts";
+import { ballot } from "./terms/ballot.ts";
+import { NOOP_BATCH } from "./terms/batch.ts";
+import { clusterId, type Lineage, NO_LINEAGE, replicaId, SLOT_ZERO, slot } from "./terms/ids.ts";
+import type { Message } from "./terms/message.ts";
+import { tickUntil } from "./testing/lone-replica.ts";
+import { acquainted, headerOf, hearHello, hearPing, IDENTITY, LINEAGE, N2, newServer } from "./testing/two-members.ts";
 
 const OTHER_LINEAGES: ReadonlyArray<readonly [string, Lineage]> = [
   ["the one before", { number: 1, random: 5n }],

@@ -2,14 +2,14 @@
  * Checks each message from a peer before it is handled: is the sender allowed to send it, and is it well-formed (PROTOCOL §1.10)? The
  * handlers rely on these checks. They must never change the state, and an admitted message is still only one member's claim.
  */
-import { isTooOld } from "./membership/upgrade.js";
-import { hasIdentity, isCounted, isKin, lifeOf, sameCluster } from "./safety/peers.js";
-import type { Refusal } from "./safety/refusals.js";
-import { type Ballot, compareBallots, equalBallots, ROUND_LEAP_MAX } from "./terms/ballot.js";
-import type { Address } from "./terms/ids.js";
-import type { Header, Message, PromiseEntry, PromiseReply, SnapshotChunk } from "./terms/message.js";
-import { isNamed } from "./terms/outbox.js";
-import type { Peer, Receiving, ReplicaState } from "./terms/state.js";
+import { isTooOld } from "./membership/upgrade.ts";
+import { hasIdentity, isCounted, isKin, lifeOf, sameCluster } from "./safety/peers.ts";
+import type { Refusal } from "./safety/refusals.ts";
+import { type Ballot, compareBallots, equalBallots, ROUND_LEAP_MAX } from "./terms/ballot.ts";
+import type { Address } from "./terms/ids.ts";
+import type { Header, Message, PromiseEntry, PromiseReply, SnapshotChunk } from "./terms/message.ts";
+import { isNamed } from "./terms/outbox.ts";
+import type { Peer, Receiving, ReplicaState } from "./terms/state.ts";
 
 /**
  * The senders allowed for a kind of message.

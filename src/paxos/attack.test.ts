@@ -4,17 +4,17 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MalformedBytes } from "../base/bytes.js";
-import { nextChance, nextInt, type Prng, seedPrng } from "../base/prng.js";
-import { SLOW, sized } from "../base/testing/run-settings.js";
-import { decodeEnvelope, type Envelope, encodeEnvelope, MESSAGE_KIND } from "./codec/message-codec.js";
-import { genesisConfiguration } from "./terms/configuration.js";
-import { type Address, address, clusterId, diskId, replicaId, SLOT_ZERO } from "./terms/ids.js";
-import { EMPTY_BEGINNING, type Header, type Message, PEER_VERSION } from "./terms/message.js";
-import { applyRecord, emptyDurable } from "./terms/record.js";
-import { lie, pick } from "./testing/liar.js";
-import { randomHeader, randomMessage } from "./testing/random-message.js";
-import { Victim } from "./testing/victim.js";
+import { MalformedBytes } from "../base/bytes.ts";
+import { nextChance, nextInt, type Prng, seedPrng } from "../base/prng.ts";
+import { SLOW, sized } from "../base/testing/run-settings.ts";
+import { decodeEnvelope, type Envelope, encodeEnvelope, MESSAGE_KIND } from "./codec/message-codec.ts";
+import { genesisConfiguration } from "./terms/configuration.ts";
+import { type Address, address, clusterId, diskId, replicaId, SLOT_ZERO } from "./terms/ids.ts";
+import { EMPTY_BEGINNING, type Header, type Message, PEER_VERSION } from "./terms/message.ts";
+import { applyRecord, emptyDurable } from "./terms/record.ts";
+import { lie, pick } from "./testing/liar.ts";
+import { randomHeader, randomMessage } from "./testing/random-message.ts";
+import { Victim } from "./testing/victim.ts";
 
 const SEEDS = sized({ short: 40, full: 100 });
 const STEPS = 400;

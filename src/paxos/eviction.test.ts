@@ -1,12 +1,12 @@
 /** A decided batch stays in memory until the disk has it: a peer that asks for it would otherwise be read a record that is not there yet. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { chainHash } from "../base/hash64.js";
-import { step } from "./replica.js";
-import { ballot } from "./terms/ballot.js";
-import { commandsBatch } from "./terms/batch.js";
-import { replicaId, slot } from "./terms/ids.js";
-import { acquainted, hear, LINEAGE } from "./testing/two-members.js";
+import { chainHash } from "../base/hash64.ts";
+import { step } from "./replica.ts";
+import { ballot } from "./terms/ballot.ts";
+import { commandsBatch } from "./terms/batch.ts";
+import { replicaId, slot } from "./terms/ids.ts";
+import { acquainted, hear, LINEAGE } from "./testing/two-members.ts";
 
 test("only batches that a synced decided slot covers leave memory", () => {
   const state = acquainted(LINEAGE);

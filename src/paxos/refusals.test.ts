@@ -4,19 +4,19 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { present } from "../base/assert.js";
-import { crc32c } from "../base/crc32c.js";
-import { chainHash, ZERO_HASH } from "../base/hash64.js";
-import { blockedSentence, type ReplicaState, step } from "./replica.js";
-import { lifeOf } from "./safety/peers.js";
-import { type Ballot, ballot, ROUND_LEAP_MAX } from "./terms/ballot.js";
-import { type Batch, commandsBatch, NOOP_BATCH } from "./terms/batch.js";
-import { genesisConfiguration } from "./terms/configuration.js";
-import { replicaId, SLOT_ZERO, slot } from "./terms/ids.js";
-import type { Message, PromiseEntry, PromiseReply } from "./terms/message.js";
-import { applyRecord } from "./terms/record.js";
-import { loneReplica, tickUntil } from "./testing/lone-replica.js";
-import { acquainted, DISK1, HELLO, hear, IDENTITY, LINEAGE, N1, N2, newServer } from "./testing/two-members.js";
+import { present } from "../base/assert.ts";
+import { crc32c } from "../base/crc32c.ts";
+import { chainHash, ZERO_HASH } from "../base/hash64.ts";
+import { blockedSentence, type ReplicaState, step } from "./replica.ts";
+import { lifeOf } from "./safety/peers.ts";
+import { type Ballot, ballot, ROUND_LEAP_MAX } from "./terms/ballot.ts";
+import { type Batch, commandsBatch, NOOP_BATCH } from "./terms/batch.ts";
+import { genesisConfiguration } from "./terms/configuration.ts";
+import { replicaId, SLOT_ZERO, slot } from "./terms/ids.ts";
+import type { Message, PromiseEntry, PromiseReply } from "./terms/message.ts";
+import { applyRecord } from "./terms/record.ts";
+import { loneReplica, tickUntil } from "./testing/lone-replica.ts";
+import { acquainted, DISK1, HELLO, hear, IDENTITY, LINEAGE, N1, N2, newServer } from "./testing/two-members.ts";
 
 /** Everything that n2 can say with a ballot or a round in it. */
 function sayings(bears: Ballot): readonly Message[] {

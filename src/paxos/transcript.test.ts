@@ -7,8 +7,8 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { runTranscript } from "./testing/transcript.js";
-import { formatSections, parseSections } from "./testing/transcript-file.js";
+import { runTranscript } from "./testing/transcript.ts";
+import { formatSections, parseSections } from "./testing/transcript-file.ts";
 
 /** The sources lie beside dist/ under the same path. */
 const folder = join(dirname(fileURLToPath(import.meta.url)), "../../../src/paxos/testdata");

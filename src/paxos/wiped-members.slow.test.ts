@@ -2,8 +2,8 @@
 /** Every subset of wiped members, in clusters of one to five that were founded whole or have grown. All start with their first settings. */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { NO_CLUSTER } from "./terms/ids.js";
-import { Runner } from "./testing/transcript.js";
+import { NO_CLUSTER } from "./terms/ids.ts";
+import { Runner } from "./testing/transcript.ts";
 
 function grownCluster(names: readonly string[], founders: number): Runner {
   const runner = new Runner();

@@ -1,7 +1,7 @@
 /** Tests what a reader has to type for `synod`, for each way in which the program is started, and that only commands are rewritten. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { asTyped, commandName, shellWord } from "./as-typed.js";
+import { asTyped, commandName, shellWord } from "./as-typed.ts";
 
 const PATH = "/usr/local/bin:/usr/bin";
 const STARTS: ReadonlyArray<readonly [what: string, script: string, workingDir: string, typed: string]> = [

@@ -3,7 +3,7 @@
  * `npx synod get` or `synodctl get`. It must never be applied to data.
  */
 import { basename, delimiter, dirname, join, relative, sep } from "node:path";
-import { shellWord } from "../base/shell-word.js";
+import { shellWord } from "../base/shell-word.ts";
 
 /** How a process was started. */
 export type Start = {

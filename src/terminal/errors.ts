@@ -1,11 +1,11 @@
 /** A failure as the user sees it: one sentence, one thing to try, one exit status. It must never show a stack for a user's mistake. */
 
-import { EncodingError } from "../base/encoding.js";
-import { isError } from "../base/errors.js";
-import { InputTooLarge } from "../base/limited-input.js";
-import { hidePasswords } from "../base/passwords.js";
-import { asTyped } from "./as-typed.js";
-import { harmless } from "./output/text.js";
+import { EncodingError } from "../base/encoding.ts";
+import { isError } from "../base/errors.ts";
+import { InputTooLarge } from "../base/limited-input.ts";
+import { hidePasswords } from "../base/passwords.ts";
+import { asTyped } from "./as-typed.ts";
+import { harmless } from "./output/text.ts";
 
 /** Exit statuses, with the numbers of etcd's tools. Scripts rely on them. */
 export const EXIT = {

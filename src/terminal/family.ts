@@ -1,6 +1,6 @@
 /** The processes of a program that we started. Its children may have groups of their own, as under `timeout`; only Linux shows those. */
-import { reasonOf } from "./errors.js";
-import { textOf } from "./output/text.js";
+import { reasonOf } from "./errors.ts";
+import { textOf } from "./output/text.ts";
 
 const { readdirSync, readFileSync } = process.getBuiltinModule("node:fs");
 

@@ -1,6 +1,6 @@
 /** Reads the values of flags and variables. A wrong value throws a `CliError` that names its origin. It must never guess. */
-import { ambiguityNote, parseDuration } from "../base/quantities.js";
-import { badArgument } from "./errors.js";
+import { ambiguityNote, parseDuration } from "../base/quantities.ts";
+import { badArgument } from "./errors.ts";
 
 /** Parsed flags by their camelCase names. */
 export type Flags = Readonly<Record<string, unknown>>;

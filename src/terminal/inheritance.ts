@@ -1,6 +1,6 @@
 /** What a shell gave us and Node would keep from a child: further open files, and bytes that are not UTF-8. Only Linux still shows them. */
-import type { Environment } from "./flags.js";
-import { bytesOf, strayAt, textOf } from "./output/text.js";
+import type { Environment } from "./flags.ts";
+import { bytesOf, strayAt, textOf } from "./output/text.ts";
 
 const { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync } = process.getBuiltinModule("node:fs");
 

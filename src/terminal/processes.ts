@@ -1,10 +1,10 @@
 /** Runs programs for the user, and passes signals on to them. It must never return while a process that it has signalled still runs. */
-import { formatBytes } from "../base/quantities.js";
-import { CliError, reasonOf, refusal } from "./errors.js";
-import { Family, signal } from "./family.js";
-import type { Environment } from "./flags.js";
-import { inheritedStdio, withExactBytes } from "./inheritance.js";
-import { HAS_TERMINAL, STOP_SIGNALS, statusOf } from "./signals.js";
+import { formatBytes } from "../base/quantities.ts";
+import { CliError, reasonOf, refusal } from "./errors.ts";
+import { Family, signal } from "./family.ts";
+import type { Environment } from "./flags.ts";
+import { inheritedStdio, withExactBytes } from "./inheritance.ts";
+import { HAS_TERMINAL, STOP_SIGNALS, statusOf } from "./signals.ts";
 
 /** None of these may end us alone, while the program runs on. */
 const ENDING: readonly NodeJS.Signals[] = [...STOP_SIGNALS, "SIGQUIT", "SIGUSR2", "SIGALRM", "SIGVTALRM", "SIGIO", "SIGPWR"];

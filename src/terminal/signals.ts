@@ -1,5 +1,5 @@
 /** What signals mean to a command. */
-import { CliError, EXIT } from "./errors.js";
+import { CliError, EXIT } from "./errors.ts";
 
 const { isatty } = process.getBuiltinModule("node:tty");
 

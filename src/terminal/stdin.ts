@@ -1,9 +1,9 @@
 /** Reads stdin: all of it, line by line, or a password. It must never show a password. */
-import { INPUT_BYTES_MAX } from "../base/limited-input.js";
-import { badArgument } from "./errors.js";
-import { decodeLines } from "./input/decode.js";
-import { type InputKind, inputFailure } from "./input/file.js";
-import { gatherWithin } from "./input/stream.js";
+import { INPUT_BYTES_MAX } from "../base/limited-input.ts";
+import { badArgument } from "./errors.ts";
+import { decodeLines } from "./input/decode.ts";
+import { type InputKind, inputFailure } from "./input/file.ts";
+import { gatherWithin } from "./input/stream.ts";
 
 const STDIN = 0;
 

@@ -1,18 +1,18 @@
-import { hasServerCode, type ServerCode } from "../client/calls/call-error.js";
-import type { ResponseHeader } from "../client/wire/etcd.js";
-import { FIRST_KEY, prefixSpan, type Span } from "../client/wire/keys.js";
-import { shellWord } from "../terminal/as-typed.js";
-import { badArgument } from "../terminal/errors.js";
-import { type Flags, isSet, oneOf, textFlag } from "../terminal/flags.js";
-import { fieldLines, goMessage, headerLines } from "../terminal/output/go.js";
-import { print, type Result, warn } from "../terminal/output/print.js";
-import { quote, textOf } from "../terminal/output/text.js";
-import { readPassword } from "../terminal/stdin.js";
-import { splitUser } from "./common/connect/options.js";
-import type { Command, Group } from "./common/frame/command.js";
-import { type Job, type StoreCommand, storeCommand } from "./common/job.js";
-import { Authentication, PERMISSION_TYPES, type Permission, Roles, Users } from "./common/wire.js";
-import { SPAN, spanOf } from "./keys/requests.js";
+import { hasServerCode, type ServerCode } from "../client/calls/call-error.ts";
+import type { ResponseHeader } from "../client/wire/etcd.ts";
+import { FIRST_KEY, prefixSpan, type Span } from "../client/wire/keys.ts";
+import { shellWord } from "../terminal/as-typed.ts";
+import { badArgument } from "../terminal/errors.ts";
+import { type Flags, isSet, oneOf, textFlag } from "../terminal/flags.ts";
+import { fieldLines, goMessage, headerLines } from "../terminal/output/go.ts";
+import { print, type Result, warn } from "../terminal/output/print.ts";
+import { quote, textOf } from "../terminal/output/text.ts";
+import { readPassword } from "../terminal/stdin.ts";
+import { splitUser } from "./common/connect/options.ts";
+import type { Command, Group } from "./common/frame/command.ts";
+import { type Job, type StoreCommand, storeCommand } from "./common/job.ts";
+import { Authentication, PERMISSION_TYPES, type Permission, Roles, Users } from "./common/wire.ts";
+import { SPAN, spanOf } from "./keys/requests.ts";
 
 type Response = { readonly header: ResponseHeader };
 

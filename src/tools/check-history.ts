@@ -4,25 +4,25 @@
  */
 
 import { createReadStream } from "node:fs";
-import { codeOf, messageOf } from "../base/errors.js";
-import { INPUT_BYTES_MAX, InputTooLarge } from "../base/limited-input.js";
-import { counted } from "../base/quantities.js";
-import { badArgument, badInput, CliError, EXIT } from "../terminal/errors.js";
-import { type Flags, textFlag } from "../terminal/flags.js";
-import { decodeLines } from "../terminal/input/decode.js";
-import { inputFailure } from "../terminal/input/file.js";
-import { piecesWithin } from "../terminal/input/stream.js";
-import { clearProgress, showProgress } from "../terminal/output/progress.js";
-import { renderTable } from "../terminal/output/table.js";
-import { harmless } from "../terminal/output/text.js";
-import { writeThrough } from "../terminal/output/whole-file.js";
-import { byKey, checkHistory } from "./common/linearizability/check.js";
-import { explain } from "./common/linearizability/explain.js";
-import { type History, HistoryError, HistoryReader, LINE_CHARS_MAX } from "./common/linearizability/history-format.js";
-import type { Operation } from "./common/linearizability/operation.js";
-import { DEFAULT_LIMITS, type SearchLimits } from "./common/linearizability/search.js";
-import { drawTimeline } from "./common/linearizability/timeline.js";
-import { answerText, askedText, secondsText, valueText } from "./common/linearizability/words.js";
+import { codeOf, messageOf } from "../base/errors.ts";
+import { INPUT_BYTES_MAX, InputTooLarge } from "../base/limited-input.ts";
+import { counted } from "../base/quantities.ts";
+import { badArgument, badInput, CliError, EXIT } from "../terminal/errors.ts";
+import { type Flags, textFlag } from "../terminal/flags.ts";
+import { decodeLines } from "../terminal/input/decode.ts";
+import { inputFailure } from "../terminal/input/file.ts";
+import { piecesWithin } from "../terminal/input/stream.ts";
+import { clearProgress, showProgress } from "../terminal/output/progress.ts";
+import { renderTable } from "../terminal/output/table.ts";
+import { harmless } from "../terminal/output/text.ts";
+import { writeThrough } from "../terminal/output/whole-file.ts";
+import { byKey, checkHistory } from "./common/linearizability/check.ts";
+import { explain } from "./common/linearizability/explain.ts";
+import { type History, HistoryError, HistoryReader, LINE_CHARS_MAX } from "./common/linearizability/history-format.ts";
+import type { Operation } from "./common/linearizability/operation.ts";
+import { DEFAULT_LIMITS, type SearchLimits } from "./common/linearizability/search.ts";
+import { drawTimeline } from "./common/linearizability/timeline.ts";
+import { answerText, askedText, secondsText, valueText } from "./common/linearizability/words.ts";
 
 /** The most operations of a contradiction that are listed. */
 const LISTED_MAX = 50;

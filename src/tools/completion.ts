@@ -2,14 +2,14 @@
  * Completion for bash, zsh and fish. Each script hands the line to the hidden command `__complete`, which knows the commands and asks the
  * store for keys. A key must never reach a shell in a form that the shell would run.
  */
-import { Caller } from "../client/calls/caller.js";
-import { EXIT } from "../terminal/errors.js";
-import { type Flags, oneOf } from "../terminal/flags.js";
-import { print } from "../terminal/output/print.js";
-import { readContexts } from "./common/connect/contexts.js";
-import { allFlags, type Command, commandsOf, type Program } from "./common/frame/command.js";
-import { findCommand, leadingFlags, parseWords, syntaxOf } from "./common/frame/parse.js";
-import { readLevel } from "./keys/browse.js";
+import { Caller } from "../client/calls/caller.ts";
+import { EXIT } from "../terminal/errors.ts";
+import { type Flags, oneOf } from "../terminal/flags.ts";
+import { print } from "../terminal/output/print.ts";
+import { readContexts } from "./common/connect/contexts.ts";
+import { allFlags, type Command, commandsOf, type Program } from "./common/frame/command.ts";
+import { findCommand, leadingFlags, parseWords, syntaxOf } from "./common/frame/parse.ts";
+import { readLevel } from "./keys/browse.ts";
 
 const KEYS_MAX = 500;
 /** The shell is frozen while it waits. */

@@ -1,14 +1,14 @@
 /** `context`: named clusters. It must never save a password. */
 import { resolve } from "node:path";
-import { badArgument, EXIT } from "../terminal/errors.js";
-import type { Flags } from "../terminal/flags.js";
-import { print } from "../terminal/output/print.js";
-import { renderTextTable } from "../terminal/output/table.js";
-import { interruption } from "../terminal/signals.js";
-import { openCertificates } from "./common/connect/certificates.js";
-import { CONTEXT_SETTINGS, type Context, type Contexts, changeContexts, contextNamed, readContexts } from "./common/connect/contexts.js";
-import { CONNECTION_FLAGS, flagLookup, parseEndpoints, switchOf } from "./common/connect/options.js";
-import type { Command, Group } from "./common/frame/command.js";
+import { badArgument, EXIT } from "../terminal/errors.ts";
+import type { Flags } from "../terminal/flags.ts";
+import { print } from "../terminal/output/print.ts";
+import { renderTextTable } from "../terminal/output/table.ts";
+import { interruption } from "../terminal/signals.ts";
+import { openCertificates } from "./common/connect/certificates.ts";
+import { CONTEXT_SETTINGS, type Context, type Contexts, changeContexts, contextNamed, readContexts } from "./common/connect/contexts.ts";
+import { CONNECTION_FLAGS, flagLookup, parseEndpoints, switchOf } from "./common/connect/options.ts";
+import type { Command, Group } from "./common/frame/command.ts";
 
 const FILES = ["cacert", "cert", "key"];
 

@@ -1,19 +1,19 @@
 /** `endpoint`, with etcdctl's output. A command that is not built must say so, and never pretend to succeed. */
 
-import { hasServerCode } from "../client/calls/call-error.js";
-import { PASS_LOGIN } from "../client/calls/denial.js";
-import { StartWait } from "../client/calls/start-wait.js";
-import { messageOf } from "../client/checks.js";
-import { Cluster, KV, Maintenance, type StatusResponse } from "../client/wire/etcd.js";
-import type { Decoded, Method } from "../client/wire/protobuf.js";
-import { CliError, EXIT, refusal } from "../terminal/errors.js";
-import { isSet, numberFlag, parseSwitch, textFlag, variable } from "../terminal/flags.js";
-import { fieldLines, framedTable, goMessage, headerLines } from "../terminal/output/go.js";
-import { note, type Result } from "../terminal/output/print.js";
-import { bytesOf, quote } from "../terminal/output/text.js";
-import type { Command, Group } from "./common/frame/command.js";
-import { type Job, storeCommand } from "./common/job.js";
-import { ALARM_TYPES, Upkeep } from "./common/wire.js";
+import { hasServerCode } from "../client/calls/call-error.ts";
+import { PASS_LOGIN } from "../client/calls/denial.ts";
+import { StartWait } from "../client/calls/start-wait.ts";
+import { messageOf } from "../client/checks.ts";
+import { Cluster, KV, Maintenance, type StatusResponse } from "../client/wire/etcd.ts";
+import type { Decoded, Method } from "../client/wire/protobuf.ts";
+import { CliError, EXIT, refusal } from "../terminal/errors.ts";
+import { isSet, numberFlag, parseSwitch, textFlag, variable } from "../terminal/flags.ts";
+import { fieldLines, framedTable, goMessage, headerLines } from "../terminal/output/go.ts";
+import { note, type Result } from "../terminal/output/print.ts";
+import { bytesOf, quote } from "../terminal/output/text.ts";
+import type { Command, Group } from "./common/frame/command.ts";
+import { type Job, storeCommand } from "./common/job.ts";
+import { ALARM_TYPES, Upkeep } from "./common/wire.ts";
 
 type Status = Decoded<typeof StatusResponse> & { readonly endpoint: string };
 type Health = { readonly endpoint: string; readonly health: boolean; readonly took: string; readonly error: string | undefined };

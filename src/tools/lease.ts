@@ -1,19 +1,19 @@
 /** `lease`, with etcdctl's output. It must never let a lease end because one server is gone. */
-import type { Caller } from "../client/calls/caller.js";
-import { isPassing } from "../client/checks.js";
-import { StoreError } from "../client/error.js";
-import { backOff, keepAlive, waitFor } from "../client/waiting.js";
-import { Lease } from "../client/wire/etcd.js";
-import { CliError, EXIT } from "../terminal/errors.js";
-import { isSet, textFlag, wholeNumber } from "../terminal/flags.js";
-import { DRY_RUN_FLAG, showDryRun } from "../terminal/output/change.js";
-import { fieldLines, goMessage, headerLines } from "../terminal/output/go.js";
-import { note, print } from "../terminal/output/print.js";
-import { bytesOf, textOf } from "../terminal/output/text.js";
-import { outageText } from "./common/connect/failures.js";
-import type { Group } from "./common/frame/command.js";
-import { storeCommand } from "./common/job.js";
-import { leaseOf } from "./keys/requests.js";
+import type { Caller } from "../client/calls/caller.ts";
+import { isPassing } from "../client/checks.ts";
+import { StoreError } from "../client/error.ts";
+import { backOff, keepAlive, waitFor } from "../client/waiting.ts";
+import { Lease } from "../client/wire/etcd.ts";
+import { CliError, EXIT } from "../terminal/errors.ts";
+import { isSet, textFlag, wholeNumber } from "../terminal/flags.ts";
+import { DRY_RUN_FLAG, showDryRun } from "../terminal/output/change.ts";
+import { fieldLines, goMessage, headerLines } from "../terminal/output/go.ts";
+import { note, print } from "../terminal/output/print.ts";
+import { bytesOf, textOf } from "../terminal/output/text.ts";
+import { outageText } from "./common/connect/failures.ts";
+import type { Group } from "./common/frame/command.ts";
+import { storeCommand } from "./common/job.ts";
+import { leaseOf } from "./keys/requests.ts";
 
 const formats = ["simple", "json", "fields"];
 const ID = { "<id>": "the lease, in hexadecimal" };

@@ -1,26 +1,26 @@
 /** `lock` and `elect`, in the same queues as those of etcdctl. It must never give a lock back while the user's command still runs. */
-import { EMPTY_BYTES } from "../base/bytes.js";
-import type { Lock } from "../client/api.js";
-import { isHandshakeRefused } from "../client/calls/call-error.js";
-import { hasCode, messageOf } from "../client/checks.js";
-import { bytes } from "../client/codecs.js";
-import type { Core } from "../client/core.js";
-import { StoreError } from "../client/error.js";
-import { confirm } from "../client/hold/lock.js";
-import { OLDEST, queueOf } from "../client/hold/queue.js";
-import { Scope } from "../client/scope.js";
-import { insist, keepAlive, linkedTo, NEVER, waitFor } from "../client/waiting.js";
-import type { Span } from "../client/wire/keys.js";
-import { badArgument, CliError, EXIT, refusal } from "../terminal/errors.js";
-import { type Flags, isSet, numberFlag, parseTimeout, textFlag } from "../terminal/flags.js";
-import { bytesOf, textOf } from "../terminal/output/text.js";
-import { superviseChild } from "../terminal/processes.js";
-import { interruption } from "../terminal/signals.js";
-import { explainRequest } from "./common/connect/failures.js";
-import { isClusterRefusal } from "./common/connect/refusals.js";
-import { type Job, storeCommand } from "./common/job.js";
-import { LazyKV } from "./common/wire.js";
-import { FORMATS, rangeResult } from "./keys/results.js";
+import { EMPTY_BYTES } from "../base/bytes.ts";
+import type { Lock } from "../client/api.ts";
+import { isHandshakeRefused } from "../client/calls/call-error.ts";
+import { hasCode, messageOf } from "../client/checks.ts";
+import { bytes } from "../client/codecs.ts";
+import type { Core } from "../client/core.ts";
+import { StoreError } from "../client/error.ts";
+import { confirm } from "../client/hold/lock.ts";
+import { OLDEST, queueOf } from "../client/hold/queue.ts";
+import { Scope } from "../client/scope.ts";
+import { insist, keepAlive, linkedTo, NEVER, waitFor } from "../client/waiting.ts";
+import type { Span } from "../client/wire/keys.ts";
+import { badArgument, CliError, EXIT, refusal } from "../terminal/errors.ts";
+import { type Flags, isSet, numberFlag, parseTimeout, textFlag } from "../terminal/flags.ts";
+import { bytesOf, textOf } from "../terminal/output/text.ts";
+import { superviseChild } from "../terminal/processes.ts";
+import { interruption } from "../terminal/signals.ts";
+import { explainRequest } from "./common/connect/failures.ts";
+import { isClusterRefusal } from "./common/connect/refusals.ts";
+import { type Job, storeCommand } from "./common/job.ts";
+import { LazyKV } from "./common/wire.ts";
+import { FORMATS, rangeResult } from "./keys/results.ts";
 
 /** The defaults of etcdctl. */
 const LOCK_TTL_SECONDS = 10;

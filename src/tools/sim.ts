@@ -1,8 +1,8 @@
 /** `synod sim`: runs the simulator of the checkout that this command is in. It must never import the simulator. */
 import { existsSync } from "node:fs";
-import { PACKAGE_ROOT } from "../main/package.js";
-import { EXIT, refusal } from "../terminal/errors.js";
-import { runChild } from "../terminal/processes.js";
+import { PACKAGE_ROOT } from "../main/package.ts";
+import { EXIT, refusal } from "../terminal/errors.ts";
+import { runChild } from "../terminal/processes.ts";
 
 /** Builds the simulator, and gives it `words`. */
 export async function runSim(words: readonly string[]): Promise<number> {

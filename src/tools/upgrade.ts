@@ -1,11 +1,11 @@
 /** `synod upgrade finish`: raises the cluster's level, which ends the way back to the earlier release. The coordinator checks every member. */
 
-import { upgradeTarget } from "../api/operator/levels.js";
-import { LEVEL_MAX } from "../base/levels.js";
-import { EXIT, refusal } from "../terminal/errors.js";
-import { type Flags, textFlag } from "../terminal/flags.js";
-import { operatorOptions } from "./common/connect/client-options.js";
-import { Operator } from "./member/operator.js";
+import { upgradeTarget } from "../api/operator/levels.ts";
+import { LEVEL_MAX } from "../base/levels.ts";
+import { EXIT, refusal } from "../terminal/errors.ts";
+import { type Flags, textFlag } from "../terminal/flags.ts";
+import { operatorOptions } from "./common/connect/client-options.ts";
+import { Operator } from "./member/operator.ts";
 
 /** How long to wait until the voters have the new level on disk. Milliseconds. */
 const SETTLE_MS = 30_000;

@@ -4,18 +4,18 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
-import { Caller } from "../../src/client/calls/caller.js";
-import { Lease } from "../../src/client/wire/etcd.js";
-import { startServer } from "../../src/main/embedded/index.js";
-import { openBucket } from "../../src/tools/archive/bucket/open.js";
-import { decryptWith } from "../../src/tools/archive/format/encryption.js";
-import { FORMAT } from "../../src/tools/archive/format/object.js";
-import { resolvePoint } from "../../src/tools/archive/read/point.js";
-import { openArchive } from "../../src/tools/archive/read/reader.js";
-import { readState } from "../../src/tools/archive/read/state.js";
-import { freePorts, synod } from "../support/processes.js";
-import { RELEASES } from "../support/release.js";
-import { type ArchiveSample, archiveSamplePath, bytesOf, checkUsers, pairsAt, textOf, unpackFile } from "./sample.js";
+import { Caller } from "../../src/client/calls/caller.ts";
+import { Lease } from "../../src/client/wire/etcd.ts";
+import { startServer } from "../../src/main/embedded/index.ts";
+import { openBucket } from "../../src/tools/archive/bucket/open.ts";
+import { decryptWith } from "../../src/tools/archive/format/encryption.ts";
+import { FORMAT } from "../../src/tools/archive/format/object.ts";
+import { resolvePoint } from "../../src/tools/archive/read/point.ts";
+import { openArchive } from "../../src/tools/archive/read/reader.ts";
+import { readState } from "../../src/tools/archive/read/state.ts";
+import { freePorts, synod } from "../support/processes.ts";
+import { RELEASES } from "../support/release.ts";
+import { type ArchiveSample, archiveSamplePath, bytesOf, checkUsers, pairsAt, textOf, unpackFile } from "./sample.ts";
 
 const OF_FORMATS = Array.from({ length: FORMAT }, (_, at) => `format-${at + 1}`);
 /** Earlier releases wrote no archives. */

@@ -2,13 +2,13 @@
 /** A directory whose last delete got 0.4.0 killed for its memory, and does so again at each start. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { KV } from "../../src/api/gen/etcd/rpc_pb.js";
-import { DISK_TMPDIR } from "../../src/base/testing/run-settings.js";
-import { ApiClient } from "../support/api-client.js";
-import { withCluster } from "../support/cluster.js";
-import { fill } from "../support/fill.js";
-import { LACKS_MEMORY_LIMITS, withMemoryLimit } from "../support/memory-limit.js";
-import { buildOf } from "../support/release.js";
+import { KV } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { DISK_TMPDIR } from "../../src/base/testing/run-settings.ts";
+import { ApiClient } from "../support/api-client.ts";
+import { withCluster } from "../support/cluster.ts";
+import { fill } from "../support/fill.ts";
+import { LACKS_MEMORY_LIMITS, withMemoryLimit } from "../support/memory-limit.ts";
+import { buildOf } from "../support/release.ts";
 
 // Files in memory would count against the limit.
 process.env["TMPDIR"] = DISK_TMPDIR;

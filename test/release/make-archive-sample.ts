@@ -7,16 +7,16 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { generateIdentity, identityToRecipient } from "age-encryption";
-import { Caller } from "../../src/client/calls/caller.js";
-import { KV, Lease } from "../../src/client/wire/etcd.js";
-import { startServer } from "../../src/main/embedded/index.js";
-import { openBucket } from "../../src/tools/archive/bucket/open.js";
-import { readCatalog } from "../../src/tools/archive/format/catalog.js";
-import { FORMAT } from "../../src/tools/archive/format/object.js";
-import { ending, SYNOD_SCRIPT, spawnProgram } from "../support/processes.js";
-import { buildOf } from "../support/release.js";
-import { until } from "../support/wait.js";
-import { type ArchiveSample, addUsers, archiveSamplePath, bytesOf, packed, pairsAt } from "./sample.js";
+import { Caller } from "../../src/client/calls/caller.ts";
+import { KV, Lease } from "../../src/client/wire/etcd.ts";
+import { startServer } from "../../src/main/embedded/index.ts";
+import { openBucket } from "../../src/tools/archive/bucket/open.ts";
+import { readCatalog } from "../../src/tools/archive/format/catalog.ts";
+import { FORMAT } from "../../src/tools/archive/format/object.ts";
+import { ending, SYNOD_SCRIPT, spawnProgram } from "../support/processes.ts";
+import { buildOf } from "../support/release.ts";
+import { until } from "../support/wait.ts";
+import { type ArchiveSample, addUsers, archiveSamplePath, bytesOf, packed, pairsAt } from "./sample.ts";
 
 const LEASE_SECONDS = 86_400;
 

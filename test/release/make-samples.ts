@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts } from "../support/processes.js";
-import { buildOf, RELEASES } from "../support/release.js";
-import { endAmidWrites, type OldBuild, OldCluster, populate } from "./old-cluster.js";
-import { pack, type Written } from "./sample.js";
+import { freePorts } from "../support/processes.ts";
+import { buildOf, RELEASES } from "../support/release.ts";
+import { endAmidWrites, type OldBuild, OldCluster, populate } from "./old-cluster.ts";
+import { pack, type Written } from "./sample.ts";
 
 async function writeAlone(build: OldBuild): Promise<Written> {
   const inFolder = (name: string): string => join(build.options.cwd, name);

@@ -5,13 +5,13 @@
 import assert from "node:assert/strict";
 import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { temporaryFolder } from "../../src/base/testing/temporary-folder.js";
-import { Caller } from "../../src/client/calls/caller.js";
-import { KV } from "../../src/client/wire/etcd.js";
-import { freePorts, runProgram } from "../support/processes.js";
-import { buildOf, RELEASES } from "../support/release.js";
-import { OldCluster, populate } from "./old-cluster.js";
-import { bytesOf, packed, TORN_SAMPLE, type Write, type Written } from "./sample.js";
+import { temporaryFolder } from "../../src/base/testing/temporary-folder.ts";
+import { Caller } from "../../src/client/calls/caller.ts";
+import { KV } from "../../src/client/wire/etcd.ts";
+import { freePorts, runProgram } from "../support/processes.ts";
+import { buildOf, RELEASES } from "../support/release.ts";
+import { OldCluster, populate } from "./old-cluster.ts";
+import { bytesOf, packed, TORN_SAMPLE, type Write, type Written } from "./sample.ts";
 
 const CLIENTS = 6;
 const WRITES_A_ROUND = 12;

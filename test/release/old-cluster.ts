@@ -1,17 +1,17 @@
 /** Servers of an earlier build, and the writes that every sample begins with. */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Admin } from "../../src/api/gen/admin_pb.js";
-import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.js";
-import { Caller } from "../../src/client/calls/caller.js";
-import { hasCode } from "../../src/client/checks.js";
-import { KV, Lease } from "../../src/client/wire/etcd.js";
-import { LEASE_TIMING } from "../../src/core/kv/leases/beats.js";
-import { methodOf } from "../../src/tools/common/admin-client.js";
-import { ending, runProgram, spawnProgram } from "../support/processes.js";
-import { textFormat } from "../support/server-process.js";
-import { until } from "../support/wait.js";
-import { addUsers, BURST, bytesOf, SESSION_WRITE, SMALL, textOf, type Write, type Written } from "./sample.js";
+import { Admin } from "../../src/api/gen/admin_pb.ts";
+import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.ts";
+import { Caller } from "../../src/client/calls/caller.ts";
+import { hasCode } from "../../src/client/checks.ts";
+import { KV, Lease } from "../../src/client/wire/etcd.ts";
+import { LEASE_TIMING } from "../../src/core/kv/leases/beats.ts";
+import { methodOf } from "../../src/tools/common/admin-client.ts";
+import { ending, runProgram, spawnProgram } from "../support/processes.ts";
+import { textFormat } from "../support/server-process.ts";
+import { until } from "../support/wait.ts";
+import { addUsers, BURST, bytesOf, SESSION_WRITE, SMALL, textOf, type Write, type Written } from "./sample.ts";
 
 export const SNAPSHOT_SLOTS = 30;
 const LEVEL_WITH_USERS = 10;

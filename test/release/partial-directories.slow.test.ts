@@ -6,17 +6,17 @@ import assert from "node:assert/strict";
 import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
-import { temporaryFolder } from "../../src/base/testing/temporary-folder.js";
-import { StorageFailure } from "../../src/core/storage/storage-failure.js";
-import { NodeFileSystem } from "../../src/main/adapters/node-file-system.js";
-import { openDisk } from "../../src/main/directory/disk.js";
-import { resolveServerConfig } from "../../src/main/settings/server-config.js";
-import { readSources } from "../../src/main/settings/sources/read-sources.js";
-import { slot } from "../../src/paxos/terms/ids.js";
-import { durableDecided, heldValue } from "../../src/paxos/terms/record.js";
-import { RELEASES } from "../support/release.js";
-import { SMALL, unpack } from "./sample.js";
+import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.ts";
+import { temporaryFolder } from "../../src/base/testing/temporary-folder.ts";
+import { StorageFailure } from "../../src/core/storage/storage-failure.ts";
+import { NodeFileSystem } from "../../src/main/adapters/node-file-system.ts";
+import { openDisk } from "../../src/main/directory/disk.ts";
+import { resolveServerConfig } from "../../src/main/settings/server-config.ts";
+import { readSources } from "../../src/main/settings/sources/read-sources.ts";
+import { slot } from "../../src/paxos/terms/ids.ts";
+import { durableDecided, heldValue } from "../../src/paxos/terms/record.ts";
+import { RELEASES } from "../support/release.ts";
+import { SMALL, unpack } from "./sample.ts";
 
 /** Opens the directory as a server with etcd's flags does. Resolves to what identifies its state: the snapshot, and the log above it. */
 async function stateIn(dataDir: string): Promise<string> {

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
-import type { Caller } from "../../src/client/calls/caller.js";
-import { KV } from "../../src/client/wire/etcd.js";
-import { ROOT } from "../support/processes.js";
+import type { Caller } from "../../src/client/calls/caller.ts";
+import { KV } from "../../src/client/wire/etcd.ts";
+import { ROOT } from "../support/processes.ts";
 
 const FOLDER = join(ROOT, "test/release/samples");
 const SUFFIX = ".json.br";

@@ -7,16 +7,16 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Admin } from "../../src/api/gen/admin_pb.js";
-import { LEVEL_MAX } from "../../src/base/levels.js";
-import { temporaryFolder } from "../../src/base/testing/temporary-folder.js";
-import { Caller } from "../../src/client/calls/caller.js";
-import { KV } from "../../src/client/wire/etcd.js";
-import { startServer } from "../../src/main/embedded/index.js";
-import type { ServerOptions } from "../../src/main/embedded/types.js";
-import { methodOf } from "../../src/tools/common/admin-client.js";
-import { freePorts, synod } from "../support/processes.js";
-import { RELEASES } from "../support/release.js";
+import { Admin } from "../../src/api/gen/admin_pb.ts";
+import { LEVEL_MAX } from "../../src/base/levels.ts";
+import { temporaryFolder } from "../../src/base/testing/temporary-folder.ts";
+import { Caller } from "../../src/client/calls/caller.ts";
+import { KV } from "../../src/client/wire/etcd.ts";
+import { startServer } from "../../src/main/embedded/index.ts";
+import type { ServerOptions } from "../../src/main/embedded/types.ts";
+import { methodOf } from "../../src/tools/common/admin-client.ts";
+import { freePorts, synod } from "../support/processes.ts";
+import { RELEASES } from "../support/release.ts";
 import {
   bytesOf,
   checkUsers,
@@ -28,8 +28,8 @@ import {
   unpack,
   unpackFile,
   type Written,
-} from "./sample.js";
-import { checkContents, checkSession, expectedAt } from "./written.js";
+} from "./sample.ts";
+import { checkContents, checkSession, expectedAt } from "./written.ts";
 
 const [port] = await freePorts(1);
 

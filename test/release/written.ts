@@ -1,11 +1,11 @@
 /** Checks that a store holds what an earlier build has acknowledged. */
 import assert from "node:assert/strict";
-import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.js";
-import type { Caller } from "../../src/client/calls/caller.js";
-import { Lease } from "../../src/client/wire/etcd.js";
-import { LEASE_TIMING } from "../../src/core/kv/leases/beats.js";
-import { methodOf } from "../../src/tools/common/admin-client.js";
-import { BURST, bytesOf, type ReadPair as Pair, pairsAt, SESSION_WRITE, textOf, type Written } from "./sample.js";
+import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.ts";
+import type { Caller } from "../../src/client/calls/caller.ts";
+import { Lease } from "../../src/client/wire/etcd.ts";
+import { LEASE_TIMING } from "../../src/core/kv/leases/beats.ts";
+import { methodOf } from "../../src/tools/common/admin-client.ts";
+import { BURST, bytesOf, type ReadPair as Pair, pairsAt, SESSION_WRITE, textOf, type Written } from "./sample.ts";
 
 /** Older sessions have no secret, so their tokens are refused after the upgrade. */
 const FORMAT_OF_LASTING_SESSIONS = 5;

@@ -18,13 +18,13 @@ import {
   WatchRequestSchema,
   type WatchResponse,
   WatchResponseSchema,
-} from "../../src/api/gen/etcd/rpc_pb.js";
-import { splitAddress } from "../../src/base/address.js";
-import type { CallStatus, Channel, ClientStream, UnaryReply } from "../../src/grpc/channel.js";
-import { connect } from "../../src/grpc/client.js";
-import type { Metadata } from "../../src/grpc/terms/metadata.js";
-import type { Security } from "../../src/grpc/tls/client.js";
-import { within } from "./wait.js";
+} from "../../src/api/gen/etcd/rpc_pb.ts";
+import { splitAddress } from "../../src/base/address.ts";
+import type { CallStatus, Channel, ClientStream, UnaryReply } from "../../src/grpc/channel.ts";
+import { connect } from "../../src/grpc/client.ts";
+import type { Metadata } from "../../src/grpc/terms/metadata.ts";
+import type { Security } from "../../src/grpc/tls/client.ts";
+import { within } from "./wait.ts";
 
 const CALL_MS = 20_000;
 /** An attempt at a server that is stopped is given up after this. */

@@ -5,9 +5,9 @@ import { generateKeyPairSync, randomUUID } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { askHttp, type HttpAnswer, type HttpAsk, openHttp } from "./http-ask.js";
-import { ending, startLogged } from "./processes.js";
-import { Hopeless, until } from "./wait.js";
+import { askHttp, type HttpAnswer, type HttpAsk, openHttp } from "./http-ask.ts";
+import { ending, startLogged } from "./processes.ts";
+import { Hopeless, until } from "./wait.ts";
 
 const START_MS_MAX = 180_000;
 /** The last line of a watch that is over. */

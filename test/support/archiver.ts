@@ -1,8 +1,8 @@
 /** `synod archive run` as a process of its own, observed through its metrics. */
 import assert from "node:assert/strict";
 import type { ChildProcessWithoutNullStreams } from "node:child_process";
-import { ending, freePorts, launchSynod } from "./processes.js";
-import { Hopeless, until, within } from "./wait.js";
+import { ending, freePorts, launchSynod } from "./processes.ts";
+import { Hopeless, until, within } from "./wait.ts";
 
 export class ArchiverProcess {
   /** All that it has printed, in all its lives. */

@@ -18,11 +18,11 @@ import {
   type MessageShape,
   toBinary,
 } from "@bufbuild/protobuf";
-import { KV } from "../../src/api/gen/etcd/rpc_pb.js";
-import { splitAddress } from "../../src/base/address.js";
-import { grpcMessage } from "./byte-stream.js";
-import { openCall } from "./http2-call.js";
-import { pause } from "./wait.js";
+import { KV } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { splitAddress } from "../../src/base/address.ts";
+import { grpcMessage } from "./byte-stream.ts";
+import { openCall } from "./http2-call.ts";
+import { pause } from "./wait.ts";
 
 const REDIAL_MS = 100;
 const PICK_AGAIN_MS = 10;

@@ -1,7 +1,7 @@
 /** Where etcd is, and the flags that start a member of it. */
 import { spawnSync } from "node:child_process";
 import { dirname, join } from "node:path";
-import { ROOT } from "./processes.js";
+import { ROOT } from "./processes.ts";
 
 const BUILT = join(ROOT, "node_modules", ".cache", "etcd", "etcd");
 

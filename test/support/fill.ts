@@ -1,9 +1,9 @@
 /** Fills a store with keys of one shape, in scattered order. All begin with "k". */
 import { setTimeout as sleep } from "node:timers/promises";
 import { create, toBinary } from "@bufbuild/protobuf";
-import { TxnRequestSchema } from "../../src/api/gen/etcd/rpc_pb.js";
-import { type CallResult, RawChannel } from "./grpc-call.js";
-import { pauseUntil } from "./wait.js";
+import { TxnRequestSchema } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { type CallResult, RawChannel } from "./grpc-call.ts";
+import { pauseUntil } from "./wait.ts";
 
 const WRITERS = 8;
 const TIMEOUT_MS = 600_000;

@@ -5,13 +5,13 @@
  */
 import assert from "node:assert/strict";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { EventSchema } from "../../src/api/gen/etcd/data_pb.js";
-import { WatchRequestSchema, type WatchResponse, WatchResponseSchema } from "../../src/api/gen/etcd/rpc_pb.js";
-import { splitAddress } from "../../src/base/address.js";
-import { crc32c } from "../../src/base/crc32c.js";
-import type { Channel } from "../../src/grpc/channel.js";
-import { connect } from "../../src/grpc/client.js";
-import { until } from "./wait.js";
+import { EventSchema } from "../../src/api/gen/etcd/data_pb.ts";
+import { WatchRequestSchema, type WatchResponse, WatchResponseSchema } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { splitAddress } from "../../src/base/address.ts";
+import { crc32c } from "../../src/base/crc32c.ts";
+import type { Channel } from "../../src/grpc/channel.ts";
+import { connect } from "../../src/grpc/client.ts";
+import { until } from "./wait.ts";
 
 /** Before the next server is asked. */
 const AGAIN_MS = 50;

@@ -5,8 +5,8 @@ import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ending, freePorts, runProgram, startLogged } from "./processes.js";
-import { until } from "./wait.js";
+import { ending, freePorts, runProgram, startLogged } from "./processes.ts";
+import { until } from "./wait.ts";
 
 const PROGRAM = process.env["SYNOD_GARAGE"] || "garage";
 const BUCKET = "archive";

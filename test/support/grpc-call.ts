@@ -8,13 +8,13 @@ import {
   GetRequestSchema,
   GetResponseSchema,
   PutRequestSchema,
-} from "../../src/api/gen/keyvaluestore_pb.js";
-import { splitAddress } from "../../src/base/address.js";
-import type { Channel } from "../../src/grpc/channel.js";
-import { connect } from "../../src/grpc/client.js";
-import { metadataGet } from "../../src/grpc/terms/metadata.js";
-import { secretOf } from "../../src/grpc/tls/secret.js";
-import { SECRET } from "./processes.js";
+} from "../../src/api/gen/keyvaluestore_pb.ts";
+import { splitAddress } from "../../src/base/address.ts";
+import type { Channel } from "../../src/grpc/channel.ts";
+import { connect } from "../../src/grpc/client.ts";
+import { metadataGet } from "../../src/grpc/terms/metadata.ts";
+import { secretOf } from "../../src/grpc/tls/secret.ts";
+import { SECRET } from "./processes.ts";
 
 const PATIENCE_MS = 10_000;
 

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import { type RunResult, runProgram, spawnProgram } from "./processes.js";
-import { Running } from "./running.js";
-import { Hopeless, pause, until } from "./wait.js";
+import { type RunResult, runProgram, spawnProgram } from "./processes.ts";
+import { Running } from "./running.ts";
+import { Hopeless, pause, until } from "./wait.ts";
 
 export type Variables = Readonly<Record<string, string>>;
 /** Gives the command line that runs `script`. */

@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, type OutgoingHttpHeaders } from "node:http2";
 import type { Socket } from "node:net";
-import { grpcMessage } from "./byte-stream.js";
-import { within } from "./wait.js";
+import { grpcMessage } from "./byte-stream.ts";
+import { within } from "./wait.ts";
 
 const MIB = 1024 * 1024;
 

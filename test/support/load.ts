@@ -3,8 +3,8 @@
  * of every write whether it was acknowledged, may have happened, or did not; afterwards the store must agree.
  */
 import assert from "node:assert/strict";
-import { type Client, type ConnectOptions, connect, StoreError } from "../../src/client/index.js";
-import { eachOf, pause, until } from "./wait.js";
+import { type Client, type ConnectOptions, connect, StoreError } from "../../src/client/index.ts";
+import { eachOf, pause, until } from "./wait.ts";
 
 /** Between a failed write and the next: nobody needs a client that spins. */
 const FAILED_PAUSE_MS = 20;

@@ -2,8 +2,8 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, realpathSync } from "node:fs";
 import { basename, delimiter, dirname, join, resolve } from "node:path";
-import { fail } from "./flags.js";
-import { ROOT } from "./processes.js";
+import { fail } from "./flags.ts";
+import { ROOT } from "./processes.ts";
 
 /** Node reads the extra certificates at every start, which can quadruple its cost. No measured server needs them. */
 const PLAIN_ENVIRONMENT = ["env", "-u", "NODE_EXTRA_CA_CERTS"];

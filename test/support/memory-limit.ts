@@ -1,6 +1,6 @@
 /** Runs the servers of a cluster under a limit that the kernel enforces: each in a cgroup of its own. */
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
-import { throughLauncher } from "./processes.js";
+import { throughLauncher } from "./processes.ts";
 
 const ROOT = "/sys/fs/cgroup/memory";
 

@@ -8,9 +8,9 @@ import { createHash, randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { AwsClient } from "../../src/tools/archive/bucket/libraries.js";
-import { ending, freePorts, NO_AWS, startLogged } from "./processes.js";
-import { until } from "./wait.js";
+import { AwsClient } from "../../src/tools/archive/bucket/libraries.ts";
+import { ending, freePorts, NO_AWS, startLogged } from "./processes.ts";
+import { until } from "./wait.ts";
 
 const PROGRAM = process.env["SYNOD_MINIO"] || "minio";
 /** The name of the one key that its KMS has. */

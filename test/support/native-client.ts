@@ -1,15 +1,15 @@
 /** A client of Synod's own service KeyValueStore, on the npm client's connections and sessions. */
-import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.js";
-import { boundsOf, Caller } from "../../src/client/calls/caller.js";
-import type { WriteAttempt } from "../../src/client/calls/numbered-write.js";
-import { SessionWriter } from "../../src/client/calls/session.js";
-import { StoreError } from "../../src/client/error.js";
-import { keepAlive } from "../../src/client/waiting.js";
-import type { Method } from "../../src/client/wire/protobuf.js";
-import type { CallStatus } from "../../src/grpc/channel.js";
-import { type Metadata, metadataGet } from "../../src/grpc/terms/metadata.js";
-import { GRPC_STATUS } from "../../src/grpc/terms/status.js";
-import { methodOf } from "../../src/tools/common/admin-client.js";
+import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.ts";
+import { boundsOf, Caller } from "../../src/client/calls/caller.ts";
+import type { WriteAttempt } from "../../src/client/calls/numbered-write.ts";
+import { SessionWriter } from "../../src/client/calls/session.ts";
+import { StoreError } from "../../src/client/error.ts";
+import { keepAlive } from "../../src/client/waiting.ts";
+import type { Method } from "../../src/client/wire/protobuf.ts";
+import type { CallStatus } from "../../src/grpc/channel.ts";
+import { type Metadata, metadataGet } from "../../src/grpc/terms/metadata.ts";
+import { GRPC_STATUS } from "../../src/grpc/terms/status.ts";
+import { methodOf } from "../../src/tools/common/admin-client.ts";
 
 export type NativeOptions = {
   readonly endpoints: readonly string[];

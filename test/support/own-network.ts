@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { UNSHARE, whyNoNamespaces } from "./cut-network.js";
+import { UNSHARE, whyNoNamespaces } from "./cut-network.ts";
 
 /** Tells the run below `unshare` which of its file's tests it is for. */
 const INSIDE = "TEST_OWN_NETWORK";

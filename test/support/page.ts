@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { cpus, release, totalmem } from "node:os";
 import { join, relative } from "node:path";
-import { ROOT } from "./processes.js";
+import { ROOT } from "./processes.ts";
 
 /** This machine. */
 export const MACHINE = {

@@ -9,7 +9,7 @@ import { closeSync, existsSync, openSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { commandTimeouts } from "./timeouts.js";
+import { commandTimeouts } from "./timeouts.ts";
 
 /** The checkout. */
 export const ROOT = fileURLToPath(new URL("../../..", import.meta.url));

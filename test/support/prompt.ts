@@ -1,6 +1,6 @@
 /** A `synod` command that reads lines and answers each, as a pipe sees it. */
-import { type Ending, ending, spawnSynod } from "./processes.js";
-import { until } from "./wait.js";
+import { type Ending, ending, spawnSynod } from "./processes.ts";
+import { until } from "./wait.ts";
 
 export class PipedPrompt {
   stdout = "";

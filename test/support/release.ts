@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { existsSync, lstatSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { userInfo } from "node:os";
 import { join } from "node:path";
-import { DISK_TMPDIR, ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
-import { ROOT, runProgram, scriptOf } from "./processes.js";
+import { DISK_TMPDIR, ONLY_IN_FULL } from "../../src/base/testing/run-settings.ts";
+import { ROOT, runProgram, scriptOf } from "./processes.ts";
 
 /** The released commits, oldest first. */
 export const RELEASES = [

@@ -1,8 +1,8 @@
 /** etcd's runbook for changing members, on either store, as an operator's script follows it: each step is repeated until it succeeds. */
-import { Cluster } from "../../src/api/gen/etcd/rpc_pb.js";
-import { ApiClient } from "./api-client.js";
-import { askHttp } from "./http-ask.js";
-import { pause, until, within } from "./wait.js";
+import { Cluster } from "../../src/api/gen/etcd/rpc_pb.ts";
+import { ApiClient } from "./api-client.ts";
+import { askHttp } from "./http-ask.ts";
+import { pause, until, within } from "./wait.ts";
 
 /** The timeout of the chart's probes. */
 const PROBE_MS = 5000;

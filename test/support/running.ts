@@ -1,6 +1,6 @@
 import type { ChildProcessWithoutNullStreams } from "node:child_process";
-import { ending } from "./processes.js";
-import { until, within } from "./wait.js";
+import { ending } from "./processes.ts";
+import { until, within } from "./wait.ts";
 
 /** A program that runs beside the test. */
 export class Running {

@@ -1,10 +1,10 @@
 /** One server as a test sees it: its addresses, folder, log and, while it runs, its process. Started by the command line a user types. */
 import type { ChildProcess } from "node:child_process";
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
-import type { StatusResponse } from "../../src/api/gen/admin_pb.js";
-import type { AdminClient } from "../../src/tools/common/admin-client.js";
-import { type Elsewhere, type Ending, ending, startSynod } from "./processes.js";
-import { within } from "./wait.js";
+import type { StatusResponse } from "../../src/api/gen/admin_pb.ts";
+import type { AdminClient } from "../../src/tools/common/admin-client.ts";
+import { type Elsewhere, type Ending, ending, startSynod } from "./processes.ts";
+import { within } from "./wait.ts";
 
 const STATUS_MS = 1500;
 const STOP_MS = 20_000;

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { dirname, join } from "node:path";
-import { runProgram, SYNOD } from "./processes.js";
-import { type Kind, Servers, type StoreOptions } from "./stores.js";
+import { runProgram, SYNOD } from "./processes.ts";
+import { type Kind, Servers, type StoreOptions } from "./stores.ts";
 
 /** Enough for the largest store on a slow disk. */
 const TOOL_MS_MAX = 1_800_000;

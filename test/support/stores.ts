@@ -4,14 +4,14 @@
  */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.js";
-import { Cluster, type ClusterOptions } from "./cluster.js";
-import type { CutNetwork } from "./cut-network.js";
-import { etcdFlags, LACKS_ETCD } from "./etcd.js";
-import { askHttp, type HttpAsk } from "./http-ask.js";
-import { Relay } from "./relay.js";
-import type { Settings } from "./server-process.js";
-import { until, within } from "./wait.js";
+import { ONLY_IN_FULL } from "../../src/base/testing/run-settings.ts";
+import { Cluster, type ClusterOptions } from "./cluster.ts";
+import type { CutNetwork } from "./cut-network.ts";
+import { etcdFlags, LACKS_ETCD } from "./etcd.ts";
+import { askHttp, type HttpAsk } from "./http-ask.ts";
+import { Relay } from "./relay.ts";
+import type { Settings } from "./server-process.ts";
+import { until, within } from "./wait.ts";
 
 /** The stores that can be started. */
 export const KINDS = ["Synod", "etcd"] as const;

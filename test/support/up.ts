@@ -4,12 +4,12 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { Caller } from "../../src/client/calls/caller.js";
-import { StoreError } from "../../src/client/error.js";
-import { AdminClient, methodOf } from "../../src/tools/common/admin-client.js";
-import { ending, freePorts, SECRET, spawnSynod } from "./processes.js";
-import { serverTimeouts } from "./timeouts.js";
-import { until, within } from "./wait.js";
+import { Caller } from "../../src/client/calls/caller.ts";
+import { StoreError } from "../../src/client/error.ts";
+import { AdminClient, methodOf } from "../../src/tools/common/admin-client.ts";
+import { ending, freePorts, SECRET, spawnSynod } from "./processes.ts";
+import { serverTimeouts } from "./timeouts.ts";
+import { until, within } from "./wait.ts";
 
 /** A server that stands still is left for the next after this. */
 const CALL_MS = 3000;

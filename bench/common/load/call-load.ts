@@ -1,12 +1,12 @@
 /** Unary calls of a job: what each asks, and when the next one leaves. */
-import { Call, type Method } from "./call.js";
-import { Connection } from "./connection.js";
-import { FreshGets, TxnPuts } from "./etcd-messages.js";
-import type { Job } from "./job.js";
-import type { Load } from "./load.js";
-import { APIS, Gets, Puts } from "./messages.js";
-import { openEncrypted, openPlain } from "./socket.js";
-import type { Tally } from "./tally.js";
+import { Call, type Method } from "./call.ts";
+import { Connection } from "./connection.ts";
+import { FreshGets, TxnPuts } from "./etcd-messages.ts";
+import type { Job } from "./job.ts";
+import type { Load } from "./load.ts";
+import { APIS, Gets, Puts } from "./messages.ts";
+import { openEncrypted, openPlain } from "./socket.ts";
+import type { Tally } from "./tally.ts";
 
 export type CallHooks = {
   /** Gets each call with a right answer, also one that has `missed`. By default those that have not are counted. */

@@ -3,7 +3,7 @@
  * benchmark needs of a client, and does it cheaply, since it shares the machine with the servers. Never dials again and never retries.
  */
 import type { Socket } from "node:net";
-import { FrameReader, type FrameSink, frameFlags, frameStream, frameType } from "../../../src/grpc/http2/frame-reader.js";
+import { FrameReader, type FrameSink, frameFlags, frameStream, frameType } from "../../../src/grpc/http2/frame-reader.ts";
 import {
   encodeFrame,
   encodeSettings,
@@ -19,15 +19,15 @@ import {
   WINDOW_MAX,
   writeFrameHeader,
   writeU32,
-} from "../../../src/grpc/http2/frames.js";
-import { HpackDecoder } from "../../../src/grpc/http2/hpack-decoder.js";
-import { HpackEncoder, RepeatedBlock } from "../../../src/grpc/http2/hpack-encoder.js";
-import { readSettings } from "../../../src/grpc/http2/peer-settings.js";
-import type { Call } from "./call.js";
-import { Deadlines } from "./deadlines.js";
-import type { Job } from "./job.js";
-import { GRPC_PREFIX_BYTES } from "./protobuf.js";
-import { StatusReader } from "./status-reader.js";
+} from "../../../src/grpc/http2/frames.ts";
+import { HpackDecoder } from "../../../src/grpc/http2/hpack-decoder.ts";
+import { HpackEncoder, RepeatedBlock } from "../../../src/grpc/http2/hpack-encoder.ts";
+import { readSettings } from "../../../src/grpc/http2/peer-settings.ts";
+import type { Call } from "./call.ts";
+import { Deadlines } from "./deadlines.ts";
+import type { Job } from "./job.ts";
+import { GRPC_PREFIX_BYTES } from "./protobuf.ts";
+import { StatusReader } from "./status-reader.ts";
 
 const OUTPUT_BYTES = 64 * 1024;
 /** The connection's window is topped up when half of it is used. */

@@ -2,9 +2,9 @@
  * The header `grpc-timeout` as Go's client sends it: another value with each call, which it adds to HPACK's table. So no two header blocks
  * mean the same, and the other fields are pushed out of the table again and again.
  */
-import type { HpackEncoder } from "../../../src/grpc/http2/hpack-encoder.js";
-import { ENTRY_OVERHEAD, STATIC_TABLE } from "../../../src/grpc/http2/hpack-table.js";
-import { huffmanEncode, huffmanLength } from "../../../src/grpc/http2/huffman.js";
+import type { HpackEncoder } from "../../../src/grpc/http2/hpack-encoder.ts";
+import { ENTRY_OVERHEAD, STATIC_TABLE } from "../../../src/grpc/http2/hpack-table.ts";
+import { huffmanEncode, huffmanLength } from "../../../src/grpc/http2/huffman.ts";
 
 const NAME = "grpc-timeout";
 const WITH_INDEXING = 0x40;

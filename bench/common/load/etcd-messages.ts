@@ -1,7 +1,7 @@
 /** Calls that only etcd's API has, as bytes: the transaction by which Kubernetes updates an object, and a checked get. */
-import type { Call, Method } from "./call.js";
-import { APIS, FIRST_KEY, firstValue, Gets, KEY_PREFIX, Template } from "./messages.js";
-import { bytesField, Cursor, grpcMessage, numberField, WIRE_VARINT, wideField, writeWide } from "./protobuf.js";
+import type { Call, Method } from "./call.ts";
+import { APIS, FIRST_KEY, firstValue, Gets, KEY_PREFIX, Template } from "./messages.ts";
+import { bytesField, Cursor, grpcMessage, numberField, WIRE_VARINT, wideField, writeWide } from "./protobuf.ts";
 
 /** Compare: 2 target, 3 key, 6 mod_revision; the result EQUAL is 0. */
 const TARGET_MOD = numberField(2, 2);

@@ -3,13 +3,13 @@
  * systems, so that its own compiled code favours none.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { cpuMicros } from "../../../test/support/usage.js";
-import { CallLoad } from "./call-load.js";
-import type { Job, Order, Outcome, Reply } from "./job.js";
-import { KeepAlives } from "./keep-alives.js";
-import type { Load } from "./load.js";
-import { ProductionLoad } from "./production-load.js";
-import { Tally } from "./tally.js";
+import { cpuMicros } from "../../../test/support/usage.ts";
+import { CallLoad } from "./call-load.ts";
+import type { Job, Order, Outcome, Reply } from "./job.ts";
+import { KeepAlives } from "./keep-alives.ts";
+import type { Load } from "./load.ts";
+import { ProductionLoad } from "./production-load.ts";
+import { Tally } from "./tally.ts";
 
 function loadOf(job: Job, tally: Tally): Load {
   switch (job.work) {

@@ -1,5 +1,5 @@
 /** Orders to the load generator and its reports: plain data, since the generator is a process of its own. */
-import type { ApiName } from "./messages.js";
+import type { ApiName } from "./messages.ts";
 
 /**
  * Work in place of puts and gets of single keys, all of it through etcd's API. `txn-puts`: each call in flight has a key of its own, and

@@ -1,12 +1,12 @@
 /** Renews leases as fast as the server answers: one stream a connection, as etcd's clients have it, with some leases on it. */
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { LeaseGrantRequestSchema, LeaseGrantResponseSchema } from "../../../src/api/gen/etcd/rpc_pb.js";
-import type { Channel, ClientStream } from "../../../src/grpc/channel.js";
-import type { Job } from "./job.js";
-import type { Load } from "./load.js";
-import { Cursor, numberField, WIRE_VARINT } from "./protobuf.js";
-import { openChannels } from "./streams.js";
-import type { Tally } from "./tally.js";
+import { LeaseGrantRequestSchema, LeaseGrantResponseSchema } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import type { Channel, ClientStream } from "../../../src/grpc/channel.ts";
+import type { Job } from "./job.ts";
+import type { Load } from "./load.ts";
+import { Cursor, numberField, WIRE_VARINT } from "./protobuf.ts";
+import { openChannels } from "./streams.ts";
+import type { Tally } from "./tally.ts";
 
 const GRANT = "/etcdserverpb.Lease/LeaseGrant";
 const KEEP_ALIVE = "/etcdserverpb.Lease/LeaseKeepAlive";

@@ -2,8 +2,8 @@
  * Puts and gets of either system, and the check of their answers, as bytes. One template per kind of call, changed in place, so
  * that a call costs the generator next to nothing. Knows nothing of connections and time.
  */
-import type { Call, Method } from "./call.js";
-import { bytesField, Cursor, grpcMessage, WIRE_BYTES, WIRE_VARINT } from "./protobuf.js";
+import type { Call, Method } from "./call.ts";
+import { bytesField, Cursor, grpcMessage, WIRE_BYTES, WIRE_VARINT } from "./protobuf.ts";
 
 /** A store's calls, and where their answers hold what is checked: numbers of protobuf fields, from the outside in. */
 export type Api = {

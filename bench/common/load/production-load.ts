@@ -4,17 +4,17 @@
  * timed.
  */
 import { create, toBinary } from "@bufbuild/protobuf";
-import { WatchRequestSchema } from "../../../src/api/gen/etcd/rpc_pb.js";
-import type { Channel } from "../../../src/grpc/channel.js";
-import type { Call } from "./call.js";
-import { CallLoad } from "./call-load.js";
-import { ALL_KEYS } from "./etcd-messages.js";
-import type { Job } from "./job.js";
-import type { Load } from "./load.js";
-import { firstValue, KEY_BYTES, KEY_PREFIX, Template } from "./messages.js";
-import { Cursor, WIRE_BYTES, WIRE_VARINT } from "./protobuf.js";
-import { openChannels } from "./streams.js";
-import type { Tally } from "./tally.js";
+import { WatchRequestSchema } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import type { Channel } from "../../../src/grpc/channel.ts";
+import type { Call } from "./call.ts";
+import { CallLoad } from "./call-load.ts";
+import { ALL_KEYS } from "./etcd-messages.ts";
+import type { Job } from "./job.ts";
+import type { Load } from "./load.ts";
+import { firstValue, KEY_BYTES, KEY_PREFIX, Template } from "./messages.ts";
+import { Cursor, WIRE_BYTES, WIRE_VARINT } from "./protobuf.ts";
+import { openChannels } from "./streams.ts";
+import type { Tally } from "./tally.ts";
 
 const WATCH = "/etcdserverpb.Watch/Watch";
 /** WatchResponse: 3 created, 4 canceled, 11 events. Event: 2 kv, 3 prev_kv. KeyValue: 1 key, 3 mod_revision, 5 value. */

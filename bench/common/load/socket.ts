@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { pemPath } from "../../../test/support/measured.js";
+import { pemPath } from "../../../test/support/measured.ts";
 
 const HOST = "127.0.0.1";
 const READ_BYTES = 256 * 1024;

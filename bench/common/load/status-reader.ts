@@ -1,5 +1,5 @@
 /** Reads from response headers whether a gRPC call went well. Servers repeat the same few bytes, so most blocks are only looked up. */
-import type { HpackDecoder } from "../../../src/grpc/http2/hpack-decoder.js";
+import type { HpackDecoder } from "../../../src/grpc/http2/hpack-decoder.ts";
 
 /** Longer blocks are decoded each time; so many bytes and their count fit into a safe integer. */
 const REMEMBERED_BYTES_MAX = 6;

@@ -1,9 +1,9 @@
 /** Long streams of the load generator, by the servers' own gRPC client: the same one for all systems. */
-import type { Channel } from "../../../src/grpc/channel.js";
-import { connect } from "../../../src/grpc/client.js";
-import type { Job } from "./job.js";
-import { CLIENT_PAIR } from "./socket.js";
-import { SILENCE_MS, type Tally } from "./tally.js";
+import type { Channel } from "../../../src/grpc/channel.ts";
+import { connect } from "../../../src/grpc/client.ts";
+import type { Job } from "./job.ts";
+import { CLIENT_PAIR } from "./socket.ts";
+import { SILENCE_MS, type Tally } from "./tally.ts";
 
 const HOST = "127.0.0.1";
 const ANYONE = { kind: "certificate", trustsAnyone: true, own: CLIENT_PAIR } as const;

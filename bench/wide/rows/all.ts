@@ -1,15 +1,15 @@
 /** Every row of the wide benchmark. */
-import type { Case } from "../row.js";
-import { COMMANDS } from "./commands.js";
-import { LEASES } from "./leases.js";
-import { LIBRARY } from "./library.js";
-import { RANGES } from "./ranges.js";
-import { THREE_SERVERS } from "./three.js";
-import { TLS } from "./tls.js";
-import { UPKEEP } from "./upkeep.js";
-import { USERS } from "./users.js";
-import { WATCHES } from "./watches.js";
-import { WRITES } from "./writes.js";
+import type { Case } from "../row.ts";
+import { COMMANDS } from "./commands.ts";
+import { LEASES } from "./leases.ts";
+import { LIBRARY } from "./library.ts";
+import { RANGES } from "./ranges.ts";
+import { THREE_SERVERS } from "./three.ts";
+import { TLS } from "./tls.ts";
+import { UPKEEP } from "./upkeep.ts";
+import { USERS } from "./users.ts";
+import { WATCHES } from "./watches.ts";
+import { WRITES } from "./writes.ts";
 
 export const CASES: readonly Case[] = [
   ...RANGES,

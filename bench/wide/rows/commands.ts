@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { KV, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { eachOf, until } from "../../../test/support/wait.js";
-import { runCommand, runUntil } from "../command-line.js";
-import { checkBytes, countUnder, type Pair, putAll } from "../pairs.js";
-import { type Case, casesOf, type Operation, type Place, type Row, type Scene } from "../row.js";
-import { KEYS, type Keys, PREFIX } from "./ranges.js";
-import { checkSnapshot, checkValues } from "./upkeep.js";
+import { KV, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { eachOf, until } from "../../../test/support/wait.ts";
+import { runCommand, runUntil } from "../command-line.ts";
+import { checkBytes, countUnder, type Pair, putAll } from "../pairs.ts";
+import { type Case, casesOf, type Operation, type Place, type Row, type Scene } from "../row.ts";
+import { KEYS, type Keys, PREFIX } from "./ranges.ts";
+import { checkSnapshot, checkValues } from "./upkeep.ts";
 
 type Pairs = readonly Pick<Pair, "key" | "value">[];
 type Stored = { readonly pairs: Pairs };

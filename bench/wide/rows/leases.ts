@@ -1,11 +1,11 @@
 /** Leases, and the locks and elections that rest on them. */
 import assert from "node:assert/strict";
-import { Election } from "../../../src/api/gen/etcd/election_pb.js";
-import { Lock } from "../../../src/api/gen/etcd/lock_pb.js";
-import { KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { eachOf, pause } from "../../../test/support/wait.js";
-import { checkBytes, countUnder, putAll, rising } from "../pairs.js";
-import { BOTH, casesOf, inTurn, MANY, type Operation, type Place, type Prepared, type Scene, times } from "../row.js";
+import { Election } from "../../../src/api/gen/etcd/election_pb.ts";
+import { Lock } from "../../../src/api/gen/etcd/lock_pb.ts";
+import { KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { eachOf, pause } from "../../../test/support/wait.ts";
+import { checkBytes, countUnder, putAll, rising } from "../pairs.ts";
+import { BOTH, casesOf, inTurn, MANY, type Operation, type Place, type Prepared, type Scene, times } from "../row.ts";
 
 const { leaseGrant, leaseRevoke, leaseKeepAlive, leaseTimeToLive, leaseLeases } = Lease.method;
 const TTL = 3600n;

@@ -5,11 +5,11 @@
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
-import type { Client } from "../../../src/client/index.js";
-import { type Etcd3, etcd3At } from "../../../test/support/npm-etcd3.js";
-import { countUnder, putAll } from "../pairs.js";
-import { casesOf, MANY, type Operation, type Place, type Row, type Scene } from "../row.js";
-import { PREFIX } from "./ranges.js";
+import type { Client } from "../../../src/client/index.ts";
+import { type Etcd3, etcd3At } from "../../../test/support/npm-etcd3.ts";
+import { countUnder, putAll } from "../pairs.ts";
+import { casesOf, MANY, type Operation, type Place, type Row, type Scene } from "../row.ts";
+import { PREFIX } from "./ranges.ts";
 
 /** What a program asks of either library. */
 type Library = {

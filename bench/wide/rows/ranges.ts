@@ -1,7 +1,7 @@
 /** Reads of a store that nobody writes to. */
 import assert from "node:assert/strict";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { KeyValue } from "../../../src/api/gen/etcd/data_pb.js";
+import type { KeyValue } from "../../../src/api/gen/etcd/data_pb.ts";
 import {
   Compare_CompareResult,
   Compare_CompareTarget,
@@ -9,10 +9,10 @@ import {
   RangeRequest_SortOrder as Order,
   type RangeRequestSchema,
   RangeRequest_SortTarget as Target,
-} from "../../../src/api/gen/etcd/rpc_pb.js";
-import { eachOf } from "../../../test/support/wait.js";
-import { checkBytes, checkPairs, overwrite, type Pair, putAll, revisionOf, under } from "../pairs.js";
-import { BOTH, type Case, casesOf, inTurn, MANY, type Operation, type Place, type Scene, times } from "../row.js";
+} from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { eachOf } from "../../../test/support/wait.ts";
+import { checkBytes, checkPairs, overwrite, type Pair, putAll, revisionOf, under } from "../pairs.ts";
+import { BOTH, type Case, casesOf, inTurn, MANY, type Operation, type Place, type Scene, times } from "../row.ts";
 
 type Request = Exclude<MessageInitShape<typeof RangeRequestSchema>, { $typeName: string }>;
 

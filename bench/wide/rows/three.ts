@@ -1,13 +1,13 @@
 /** Three servers, which encrypt between them. The CPU time is that of all three. */
 import assert from "node:assert/strict";
-import { KV, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.js";
-import type { Api } from "../api.js";
-import { type Pair, putAll } from "../pairs.js";
-import { casesOf, MANY, type Operation, type Place, type Scene } from "../row.js";
-import { grantAll, grantAndRevoke, locks, renewAll } from "./leases.js";
-import { gets, PREFIX } from "./ranges.js";
-import { putToWatcher } from "./watches.js";
-import { guardedUpdates, largePuts, smallPuts, txnPuts } from "./writes.js";
+import { KV, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import type { Api } from "../api.ts";
+import { type Pair, putAll } from "../pairs.ts";
+import { casesOf, MANY, type Operation, type Place, type Scene } from "../row.ts";
+import { grantAll, grantAndRevoke, locks, renewAll } from "./leases.ts";
+import { gets, PREFIX } from "./ranges.ts";
+import { putToWatcher } from "./watches.ts";
+import { guardedUpdates, largePuts, smallPuts, txnPuts } from "./writes.ts";
 
 const THREE: Scene<{ readonly pairs: readonly Pair[]; readonly leases: readonly bigint[] }> = {
   servers: 3,

@@ -4,12 +4,12 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { inProduction, PRODUCTION_ACCESS, type System } from "../../common/systems.js";
-import { GrpcApi } from "../api.js";
-import { type Pair, putAll, under } from "../pairs.js";
-import { type Case, casesOf, MANY, type Operation, type Place } from "../row.js";
-import { gets, PREFIX, range } from "./ranges.js";
-import { connecting } from "./upkeep.js";
+import { inProduction, PRODUCTION_ACCESS, type System } from "../../common/systems.ts";
+import { GrpcApi } from "../api.ts";
+import { type Pair, putAll, under } from "../pairs.ts";
+import { type Case, casesOf, MANY, type Operation, type Place } from "../row.ts";
+import { gets, PREFIX, range } from "./ranges.ts";
+import { connecting } from "./upkeep.ts";
 
 const fill = (place: Place): Promise<readonly Pair[]> => putAll(place, place.input.keys(PREFIX, place.input.sized(1000)));
 

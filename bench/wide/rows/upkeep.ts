@@ -1,13 +1,13 @@
 /** What operators and monitors ask of a store with many keys. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { Health, HealthCheckResponse_ServingStatus } from "../../../src/api/gen/etcd/health_pb.js";
-import { Cluster, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { freePorts } from "../../../test/support/processes.js";
-import { type Api, GrpcApi, JsonApi } from "../api.js";
-import { checkBytes, type Pair, revisionOf } from "../pairs.js";
-import { BOTH, type Case, casesOf, MANY, type Operation, type Place } from "../row.js";
-import { KEYS, type Keys, range } from "./ranges.js";
+import { Health, HealthCheckResponse_ServingStatus } from "../../../src/api/gen/etcd/health_pb.ts";
+import { Cluster, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { freePorts } from "../../../test/support/processes.ts";
+import { type Api, GrpcApi, JsonApi } from "../api.ts";
+import { checkBytes, type Pair, revisionOf } from "../pairs.ts";
+import { BOTH, type Case, casesOf, MANY, type Operation, type Place } from "../row.ts";
+import { KEYS, type Keys, range } from "./ranges.ts";
 
 const SHA_256_BYTES = 32;
 

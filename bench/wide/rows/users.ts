@@ -1,14 +1,14 @@
 /** Logins, calls by a user with 100 rights, and changes of users and roles. */
 import assert from "node:assert/strict";
-import { Permission_Type } from "../../../src/api/gen/etcd/auth_pb.js";
-import { Auth } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { pemPath } from "../../../test/support/measured.js";
-import { eachOf } from "../../../test/support/wait.js";
-import type { System } from "../../common/systems.js";
-import { checkBytes, type Pair, putAll, under } from "../pairs.js";
-import { BOTH, type Case, casesOf, MANY, type Operation, type Place, type Scene, times } from "../row.js";
-import { gets } from "./ranges.js";
-import { puts } from "./writes.js";
+import { Permission_Type } from "../../../src/api/gen/etcd/auth_pb.ts";
+import { Auth } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { pemPath } from "../../../test/support/measured.ts";
+import { eachOf } from "../../../test/support/wait.ts";
+import type { System } from "../../common/systems.ts";
+import { checkBytes, type Pair, putAll, under } from "../pairs.ts";
+import { BOTH, type Case, casesOf, MANY, type Operation, type Place, type Scene, times } from "../row.ts";
+import { gets } from "./ranges.ts";
+import { puts } from "./writes.ts";
 
 const { method } = Auth;
 const USER = { name: "app", password: "the app's secret" };

@@ -1,11 +1,11 @@
 /** Opening watchers, and the events that they get. */
 import assert from "node:assert/strict";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { type Event, Event_EventType } from "../../../src/api/gen/etcd/data_pb.js";
-import { KV, Watch, type WatchCreateRequestSchema, type WatchResponse } from "../../../src/api/gen/etcd/rpc_pb.js";
-import type { Api, Stream } from "../api.js";
-import { checkBytes, checkPairs, type Pair, putAll, revisionOf, under } from "../pairs.js";
-import { BOTH, casesOf, MANY, type Operation, type Place, type Prepared, times } from "../row.js";
+import { type Event, Event_EventType } from "../../../src/api/gen/etcd/data_pb.ts";
+import { KV, Watch, type WatchCreateRequestSchema, type WatchResponse } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import type { Api, Stream } from "../api.ts";
+import { checkBytes, checkPairs, type Pair, putAll, revisionOf, under } from "../pairs.ts";
+import { BOTH, casesOf, MANY, type Operation, type Place, type Prepared, times } from "../row.ts";
 
 type Create = Exclude<MessageInitShape<typeof WatchCreateRequestSchema>, { $typeName: string }>;
 type Watches = Stream<WatchResponse>;

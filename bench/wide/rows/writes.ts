@@ -1,9 +1,9 @@
 /** Puts, deletes, transactions and compactions. */
 import assert from "node:assert/strict";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { Compare_CompareTarget, KV, type RequestOpSchema, type TxnResponse } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { checkBytes, checkPairs, overwrite, type Pair, putAll, revisionOf, rising, under } from "../pairs.js";
-import { BOTH, casesOf, inTurn, MANY, type Operation, type Place, type Prepared, times } from "../row.js";
+import { Compare_CompareTarget, KV, type RequestOpSchema, type TxnResponse } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { checkBytes, checkPairs, overwrite, type Pair, putAll, revisionOf, rising, under } from "../pairs.ts";
+import { BOTH, casesOf, inTurn, MANY, type Operation, type Place, type Prepared, times } from "../row.ts";
 
 type Step = MessageInitShape<typeof RequestOpSchema>;
 type Put = { readonly key: Buffer; readonly value: Buffer };

@@ -1,9 +1,9 @@
 /** The Break it view, drawn from answers of `synod up`: marks, whiles without a write, buttons, and a script. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { commandsOf } from "./commands.js";
-import { added, gapsOf, NO_LATENCIES, SHOWN_PIECES } from "./latencies.js";
-import { choicesOf, isBroken, presetsOf } from "./presets.js";
+import { commandsOf } from "./commands.ts";
+import { added, gapsOf, NO_LATENCIES, SHOWN_PIECES } from "./latencies.ts";
+import { choicesOf, isBroken, presetsOf } from "./presets.ts";
 
 const server = (number: number, changes: Partial<Parameters<typeof choicesOf>[0]> = {}) => ({
   number,

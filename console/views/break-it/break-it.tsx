@@ -1,18 +1,18 @@
 /** Dares people to make the cluster lose a write: faults for servers on this machine, and a client that checks every answer meanwhile. */
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { messageOf } from "../../../src/base/errors.js";
-import { CallError, CODE } from "../../members/call-error.js";
-import { useCluster, useMembers } from "../../members/context.js";
-import { usePoll } from "../../members/poll.js";
-import { Old } from "../../parts/old.js";
-import { Costs } from "./costs.js";
-import { added, endMsOf, NO_LATENCIES } from "./latencies.js";
-import { LatencyStrip } from "./latency-strip.js";
-import { Messenger } from "./messenger.js";
-import type { Fault } from "./presets.js";
-import { Proof } from "./proof.js";
-import { Servers } from "./servers.js";
+import { messageOf } from "../../../src/base/errors.ts";
+import { CallError, CODE } from "../../members/call-error.ts";
+import { useCluster, useMembers } from "../../members/context.ts";
+import { usePoll } from "../../members/poll.ts";
+import { Old } from "../../parts/old.tsx";
+import { Costs } from "./costs.tsx";
+import { added, endMsOf, NO_LATENCIES } from "./latencies.ts";
+import { LatencyStrip } from "./latency-strip.tsx";
+import { Messenger } from "./messenger.ts";
+import type { Fault } from "./presets.ts";
+import { Proof } from "./proof.tsx";
+import { Servers } from "./servers.tsx";
 import "./break-it.css";
 
 const EVERY_MS = 250;

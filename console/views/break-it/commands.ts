@@ -1,5 +1,5 @@
 /** The faults as a script, for people who want to do the same by hand, or on a cluster of their own. */
-import type { Cost } from "../../../src/api/gen/trial_pb.js";
+import type { Cost } from "../../../src/api/gen/trial_pb.ts";
 
 const TOKEN_LINE = "TOKEN=  # what follows #token= in the address that synod up prints";
 

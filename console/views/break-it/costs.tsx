@@ -1,11 +1,11 @@
 /** Shows the cost of each fault, and exports the equivalent commands and the client's history. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { type Cost, Trial } from "../../../src/api/gen/trial_pb.js";
-import { messageOf } from "../../../src/base/errors.js";
-import { timeOfDay } from "../../parts/format.js";
-import { commandsOf } from "./commands.js";
-import type { Messenger } from "./messenger.js";
+import { type Cost, Trial } from "../../../src/api/gen/trial_pb.ts";
+import { messageOf } from "../../../src/base/errors.ts";
+import { timeOfDay } from "../../parts/format.ts";
+import { commandsOf } from "./commands.ts";
+import type { Messenger } from "./messenger.ts";
 
 const SHOWN_MAX = 8;
 const FILE = "synod-history.jsonl";

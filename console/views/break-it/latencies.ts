@@ -2,8 +2,8 @@
  * The last half minute of writes: their latencies, and the gaps without any. It must never show one gap twice: several faults may share it.
  */
 
-import type { Cost, ProgressResponse } from "../../../src/api/gen/trial_pb.js";
-import { MICROS_A_MILLI } from "../../../src/base/time.js";
+import type { Cost, ProgressResponse } from "../../../src/api/gen/trial_pb.ts";
+import { MICROS_A_MILLI } from "../../../src/base/time.ts";
 
 /** As `synod up` counts: a twentieth of a second. */
 export const PIECE_MS = 50;

@@ -1,10 +1,10 @@
 /** Plots each write's latency on a logarithmic scale, with the gaps and the moments of the faults. */
 import type { JSX } from "preact";
-import type { Cost } from "../../../src/api/gen/trial_pb.js";
-import { MICROS_A_MILLI } from "../../../src/base/time.js";
-import { duration } from "../../parts/format.js";
-import { useWidth } from "../../parts/use-width.js";
-import { endMsOf, type Gap, gapsOf, type Latencies, PIECE_MS, SHOWN_PIECES } from "./latencies.js";
+import type { Cost } from "../../../src/api/gen/trial_pb.ts";
+import { MICROS_A_MILLI } from "../../../src/base/time.ts";
+import { duration } from "../../parts/format.ts";
+import { useWidth } from "../../parts/use-width.ts";
+import { endMsOf, type Gap, gapsOf, type Latencies, PIECE_MS, SHOWN_PIECES } from "./latencies.ts";
 
 const HEIGHT = 118;
 const TOP = 20;

@@ -3,12 +3,12 @@
  * that has not just answered: a paused one would keep it.
  */
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { type ProgressResponse, Trial } from "../../../src/api/gen/trial_pb.js";
-import type { ServerRow } from "../../../src/api/operator/gather.js";
-import { CallError } from "../../members/call-error.js";
-import type { Members } from "../../members/members.js";
-import { PIECE_MS } from "./latencies.js";
-import type { Fault } from "./presets.js";
+import { type ProgressResponse, Trial } from "../../../src/api/gen/trial_pb.ts";
+import type { ServerRow } from "../../../src/api/operator/gather.ts";
+import { CallError } from "../../members/call-error.ts";
+import type { Members } from "../../members/members.ts";
+import { PIECE_MS } from "./latencies.ts";
+import type { Fault } from "./presets.ts";
 
 /** The other servers are tried after this at the earliest. */
 const ANSWER_MS_MIN = 500;

@@ -1,5 +1,5 @@
 /** The faults of one click: the text of each button, and the servers that it hits. It must never leave the page without a server. */
-import type { TrialServer } from "../../../src/api/gen/trial_pb.js";
+import type { TrialServer } from "../../../src/api/gen/trial_pb.ts";
 
 /** `kind` as FaultRequest has it. */
 export type Fault = { readonly kind: string; readonly servers: readonly number[] };

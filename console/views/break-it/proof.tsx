@@ -1,8 +1,8 @@
 /** The writing client's results so far, in four figures. "Lost" comes from the checker, and is shown only once a write was checked. */
 import type { JSX } from "preact";
-import type { Writes } from "../../../src/api/gen/trial_pb.js";
-import { countText, duration } from "../../parts/format.js";
-import { useCalm } from "../../parts/use-calm.js";
+import type { Writes } from "../../../src/api/gen/trial_pb.ts";
+import { countText, duration } from "../../parts/format.ts";
+import { useCalm } from "../../parts/use-calm.ts";
 
 /** `atMs`: when they were reported. */
 export function Proof({ writes, atMs }: { readonly writes: Writes | undefined; readonly atMs: number }): JSX.Element {

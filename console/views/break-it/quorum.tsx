@@ -1,10 +1,10 @@
 /** Whether a quorum is left, and whether writes go on. It must never infer the second from the first: only the test client knows. */
 import type { JSX } from "preact";
-import { tieBreakOf } from "../../../src/api/operator/members.js";
-import { millisText } from "../../../src/base/quantities.js";
-import { Pebbles } from "../../parts/pebbles.js";
-import { type Reach, reachOf } from "./reach.js";
-import { sideOf, type Targets } from "./targets.js";
+import { tieBreakOf } from "../../../src/api/operator/members.ts";
+import { millisText } from "../../../src/base/quantities.ts";
+import { Pebbles } from "../../parts/pebbles.tsx";
+import { type Reach, reachOf } from "./reach.ts";
+import { sideOf, type Targets } from "./targets.ts";
 
 /** Writes count as stopped once none was answered for this long. */
 const STOPPED_MS = 500;

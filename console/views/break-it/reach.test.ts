@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
-import { StatusResponseSchema } from "../../../src/api/gen/admin_pb.js";
-import { reachOf } from "./reach.js";
+import { StatusResponseSchema } from "../../../src/api/gen/admin_pb.ts";
+import { reachOf } from "./reach.ts";
 
 /** `sides`: that of each voter, undefined for one that does not work. The first voter breaks ties. */
 function reach(sides: ReadonlyArray<number | undefined>): string {

@@ -1,5 +1,5 @@
 /** Counts the voters that can reach each other. It is given the injected faults, so it knows before the servers do. */
-import { type QuorumView, tieBreakOf } from "../../../src/api/operator/members.js";
+import { type QuorumView, tieBreakOf } from "../../../src/api/operator/members.ts";
 
 /** The largest group of voters that reach each other, of `voters` in all; `needed` of them are a quorum. */
 export type Reach = { readonly connected: number; readonly voters: number; readonly needed: number };

@@ -1,12 +1,12 @@
 /** A row of buttons for each member, and some for all of them. */
 import type { JSX } from "preact";
-import type { ProgressResponse } from "../../../src/api/gen/trial_pb.js";
-import { useCluster } from "../../members/context.js";
-import { onceOnly } from "../../parts/once-only.js";
-import { type Part, partOf, ServerGlyph } from "../../parts/server-glyph.js";
-import { type Choice, choicesOf, type Fault, isBroken, presetsOf } from "./presets.js";
-import { Quorum } from "./quorum.js";
-import { type Target, type Targets, targetsOf } from "./targets.js";
+import type { ProgressResponse } from "../../../src/api/gen/trial_pb.ts";
+import { useCluster } from "../../members/context.ts";
+import { onceOnly } from "../../parts/once-only.ts";
+import { type Part, partOf, ServerGlyph } from "../../parts/server-glyph.tsx";
+import { type Choice, choicesOf, type Fault, isBroken, presetsOf } from "./presets.ts";
+import { Quorum } from "./quorum.tsx";
+import { type Target, type Targets, targetsOf } from "./targets.ts";
 
 /** `isOld`: `now` is from before the last poll, which failed. */
 type Acting = { readonly isOld: boolean; readonly onFault: (fault: Fault) => void };

@@ -1,7 +1,7 @@
 /** The page's members, each with the faults that `synod up` has caused at it. It must never keep a list of members of its own. */
-import type { StatusResponse } from "../../../src/api/gen/admin_pb.js";
-import type { TrialServer } from "../../../src/api/gen/trial_pb.js";
-import type { ServerRow } from "../../../src/api/operator/gather.js";
+import type { StatusResponse } from "../../../src/api/gen/admin_pb.ts";
+import type { TrialServer } from "../../../src/api/gen/trial_pb.ts";
+import type { ServerRow } from "../../../src/api/operator/gather.ts";
 
 export type Target = {
   readonly row: ServerRow;

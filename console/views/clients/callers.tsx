@@ -1,6 +1,6 @@
 /** Who loads the cluster: the rates of each caller, summed over the servers. A server without counts is named. */
 import type { JSX } from "preact";
-import { Clients } from "../../../src/api/gen/clients_pb.js";
+import { Clients } from "../../../src/api/gen/clients_pb.ts";
 import {
   GAP,
   isQuiet,
@@ -11,12 +11,12 @@ import {
   rateText,
   readingOf,
   sumOf,
-} from "../../../src/api/operator/traffic.js";
-import { useCluster, useMembers } from "../../members/context.js";
-import { useNews } from "../../members/news.js";
-import { contains } from "../../parts/contains.js";
-import { sizeText } from "../../parts/format.js";
-import { nameOf, textOf } from "../../parts/key-name.js";
+} from "../../../src/api/operator/traffic.ts";
+import { useCluster, useMembers } from "../../members/context.ts";
+import { useNews } from "../../members/news.ts";
+import { contains } from "../../parts/contains.ts";
+import { sizeText } from "../../parts/format.ts";
+import { nameOf, textOf } from "../../parts/key-name.ts";
 
 const EVERY_MS = 1000;
 /** Older rates are not shown as those of now. */

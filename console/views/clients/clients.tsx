@@ -1,17 +1,17 @@
 /** The load, locks, watches and leases of all servers' clients. Servers are polled only while the view is visible. */
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { useMembers } from "../../members/context.js";
-import { spanText } from "../../parts/format.js";
-import { Old } from "../../parts/old.js";
-import { NeedsRoot } from "../../parts/read-only.js";
-import { useShortcuts } from "../../shell/shortcuts.js";
-import { Callers } from "./callers.js";
-import type { Found } from "./find-leases.js";
-import { Leases } from "./leases.js";
-import { Locks } from "./locks.js";
-import { useClients } from "./use-clients.js";
-import { Watches } from "./watches.js";
+import { useMembers } from "../../members/context.ts";
+import { spanText } from "../../parts/format.ts";
+import { Old } from "../../parts/old.tsx";
+import { NeedsRoot } from "../../parts/read-only.tsx";
+import { useShortcuts } from "../../shell/shortcuts.ts";
+import { Callers } from "./callers.tsx";
+import type { Found } from "./find-leases.ts";
+import { Leases } from "./leases.tsx";
+import { Locks } from "./locks.tsx";
+import { useClients } from "./use-clients.ts";
+import { Watches } from "./watches.tsx";
 import "./clients.css";
 
 /** A search reads all leases, so it waits for a pause in the typing. */

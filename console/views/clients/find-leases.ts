@@ -1,8 +1,8 @@
 /** Searches all leases, a page for each call, by their keys, ids and clients. */
-import { Clients, type ListClientsResponse } from "../../../src/api/gen/clients_pb.js";
-import type { Members } from "../../members/members.js";
-import { contains } from "../../parts/contains.js";
-import { bytesOf, nameOfText } from "../../parts/key-name.js";
+import { Clients, type ListClientsResponse } from "../../../src/api/gen/clients_pb.ts";
+import type { Members } from "../../members/members.ts";
+import { contains } from "../../parts/contains.ts";
+import { bytesOf, nameOfText } from "../../parts/key-name.ts";
 
 /** What one call of List tells of. */
 const FOUND_MAX = 100;

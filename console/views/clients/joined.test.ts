@@ -2,8 +2,8 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
-import { ListClientsResponseSchema } from "../../../src/api/gen/clients_pb.js";
-import { bytesText, claimText, joined, rangeText, waitingText } from "./joined.js";
+import { ListClientsResponseSchema } from "../../../src/api/gen/clients_pb.ts";
+import { bytesText, claimText, joined, rangeText, waitingText } from "./joined.ts";
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
 

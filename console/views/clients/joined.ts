@@ -1,7 +1,7 @@
 /** The answers of all servers as one, and its parts as people read them. Pure. */
-import type { LeaseEntry, ListClientsResponse, LockClaim, LockEntry, WatchEntry } from "../../../src/api/gen/clients_pb.js";
-import { countText } from "../../parts/format.js";
-import { type KeyName, nameOf, textOf } from "../../parts/key-name.js";
+import type { LeaseEntry, ListClientsResponse, LockClaim, LockEntry, WatchEntry } from "../../../src/api/gen/clients_pb.ts";
+import { countText } from "../../parts/format.ts";
+import { type KeyName, nameOf, textOf } from "../../parts/key-name.ts";
 
 export type Watch = WatchEntry & { readonly endpoint: string };
 

@@ -1,10 +1,10 @@
 /** Leases, and the keys that end with them. */
 import type { JSX } from "preact";
-import type { LeaseEntry } from "../../../src/api/gen/clients_pb.js";
-import { countText } from "../../parts/format.js";
-import type { Found } from "./find-leases.js";
-import { bytesText, type ClientsNow, leaseText } from "./joined.js";
-import { TimeLeft } from "./time-left.js";
+import type { LeaseEntry } from "../../../src/api/gen/clients_pb.ts";
+import { countText } from "../../parts/format.ts";
+import type { Found } from "./find-leases.ts";
+import { bytesText, type ClientsNow, leaseText } from "./joined.ts";
+import { TimeLeft } from "./time-left.tsx";
 
 const SHOWN_MAX = 100;
 const KEYS_SHOWN = 3;

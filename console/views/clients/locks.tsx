@@ -1,8 +1,8 @@
 /** Locks and elections: who holds them, and who waits. */
 import type { JSX } from "preact";
-import type { Found } from "./find-leases.js";
-import { bytesText, type ClientsNow, claimText, waitingText } from "./joined.js";
-import { TimeLeft } from "./time-left.js";
+import type { Found } from "./find-leases.ts";
+import { bytesText, type ClientsNow, claimText, waitingText } from "./joined.ts";
+import { TimeLeft } from "./time-left.tsx";
 
 const MORE = "There may be more: search for them. A lock for which thousands wait is never listed.";
 const MORE_FOUND = "There may be more: these are from the leases below. A lock for which thousands wait is never listed.";

@@ -1,6 +1,6 @@
 /** How long a lease lives on if its client is silent from now on. */
 import type { JSX } from "preact";
-import type { LeaseEntry } from "../../../src/api/gen/clients_pb.js";
+import type { LeaseEntry } from "../../../src/api/gen/clients_pb.ts";
 
 const WIDTH = 72;
 

@@ -1,14 +1,14 @@
 /** Polls all servers for their watches, and one for the leases and locks. It must never pass an old answer for a current one. */
 import { useEffect, useMemo } from "preact/hooks";
-import { Clients, type ListClientsResponse } from "../../../src/api/gen/clients_pb.js";
-import { messageOf } from "../../../src/base/errors.js";
-import { useCluster, useMembers } from "../../members/context.js";
-import type { Members } from "../../members/members.js";
-import { useNews } from "../../members/news.js";
-import { bytesOf, nameOfText } from "../../parts/key-name.js";
-import { coordinatorOf } from "../../parts/server-glyph.js";
-import { checkSearches, type Found, findLeases, type Search } from "./find-leases.js";
-import { type ClientsNow, joined } from "./joined.js";
+import { Clients, type ListClientsResponse } from "../../../src/api/gen/clients_pb.ts";
+import { messageOf } from "../../../src/base/errors.ts";
+import { useCluster, useMembers } from "../../members/context.ts";
+import type { Members } from "../../members/members.ts";
+import { useNews } from "../../members/news.ts";
+import { bytesOf, nameOfText } from "../../parts/key-name.ts";
+import { coordinatorOf } from "../../parts/server-glyph.tsx";
+import { checkSearches, type Found, findLeases, type Search } from "./find-leases.ts";
+import { type ClientsNow, joined } from "./joined.ts";
 
 const EVERY_MS = 1000;
 /** An older answer is not shown as that of now. */

@@ -1,7 +1,7 @@
 /** Watches, and whether their clients keep up. */
 import type { JSX } from "preact";
-import { countText } from "../../parts/format.js";
-import { type ClientsNow, rangeText, type Watch } from "./joined.js";
+import { countText } from "../../parts/format.ts";
+import { type ClientsNow, rangeText, type Watch } from "./joined.ts";
 
 const SHOWN_MAX = 100;
 

@@ -1,11 +1,11 @@
 /** The cluster view: a verdict, the trace of one write, rates, and recent events. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { useCluster } from "../../members/context.js";
-import { Lately } from "./lately.js";
-import { Rates } from "./rates/rates.js";
-import { Follow } from "./trace/follow.js";
-import { VerdictView } from "./verdict.js";
+import { useCluster } from "../../members/context.ts";
+import { Lately } from "./lately.tsx";
+import { Rates } from "./rates/rates.tsx";
+import { Follow } from "./trace/follow.tsx";
+import { VerdictView } from "./verdict.tsx";
 import "./cluster.css";
 
 export function ClusterView(): JSX.Element {

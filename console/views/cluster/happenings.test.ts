@@ -2,11 +2,11 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
-import { HappeningSchema } from "../../../src/api/gen/recording_pb.js";
-import { Happenings } from "../../../src/core/server/recording/happenings.js";
-import { SILENT_LOGGER } from "../../../src/core/server/terms/logger.js";
-import { type ReplicaId, replicaId, UNASSIGNED } from "../../../src/paxos/terms/ids.js";
-import { namedBy, newestOf } from "./happenings.js";
+import { HappeningSchema } from "../../../src/api/gen/recording_pb.ts";
+import { Happenings } from "../../../src/core/server/recording/happenings.ts";
+import { SILENT_LOGGER } from "../../../src/core/server/terms/logger.ts";
+import { type ReplicaId, replicaId, UNASSIGNED } from "../../../src/paxos/terms/ids.ts";
+import { namedBy, newestOf } from "./happenings.ts";
 
 const at = (atMs: number, text: string) => create(HappeningSchema, { atMs: BigInt(atMs), text });
 

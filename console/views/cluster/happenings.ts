@@ -1,5 +1,5 @@
 /** The happenings of all servers as one list. */
-import type { Happening } from "../../../src/api/gen/recording_pb.js";
+import type { Happening } from "../../../src/api/gen/recording_pb.ts";
 
 /** Servers notice a change of the members within this time of each other, and tell it in the same words. */
 const SAME_MS = 5000;

@@ -1,11 +1,11 @@
 /** Recent events, as the servers logged them. */
 import type { JSX } from "preact";
-import { type Happening, Recording } from "../../../src/api/gen/recording_pb.js";
-import { useMembers } from "../../members/context.js";
-import { useNews } from "../../members/news.js";
-import { Old } from "../../parts/old.js";
-import { namedBy, newestOf } from "./happenings.js";
-import { momentText } from "./moment-text.js";
+import { type Happening, Recording } from "../../../src/api/gen/recording_pb.ts";
+import { useMembers } from "../../members/context.ts";
+import { useNews } from "../../members/news.ts";
+import { Old } from "../../parts/old.tsx";
+import { namedBy, newestOf } from "./happenings.ts";
+import { momentText } from "./moment-text.ts";
 
 const EVERY_MS = 1000;
 const SHOWN = 8;

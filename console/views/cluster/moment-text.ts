@@ -1,4 +1,4 @@
-import { timeOfDay, whenText } from "../../parts/format.js";
+import { timeOfDay, whenText } from "../../parts/format.ts";
 
 const DAY_MS = 86_400_000;
 

@@ -1,9 +1,9 @@
 /** The servers as a table, one row beside each line of the diagram. */
 import type { JSX } from "preact";
-import type { ServerRow } from "../../../src/api/operator/gather.js";
-import { useCluster } from "../../members/context.js";
-import { countText } from "../../parts/format.js";
-import { coordinatorOf, partOf, ServerGlyph } from "../../parts/server-glyph.js";
+import type { ServerRow } from "../../../src/api/operator/gather.ts";
+import { useCluster } from "../../members/context.ts";
+import { countText } from "../../parts/format.ts";
+import { coordinatorOf, partOf, ServerGlyph } from "../../parts/server-glyph.tsx";
 
 /** `former`: servers of the diagram that are no members any more. They come first, as their lines do. */
 export function Servers({ former = [] }: { readonly former?: readonly bigint[] }): JSX.Element {

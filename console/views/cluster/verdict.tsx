@@ -1,10 +1,10 @@
 /** The first sentences of the page: what is wrong, what clients notice, what to do, and whether it is urgent. */
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
-import { explain } from "../../../src/api/operator/verdict.js";
-import type { Cluster } from "../../members/members.js";
-import { timeOfDay } from "../../parts/format.js";
-import { coordinatorOf } from "../../parts/server-glyph.js";
+import { explain } from "../../../src/api/operator/verdict.ts";
+import type { Cluster } from "../../members/members.ts";
+import { timeOfDay } from "../../parts/format.ts";
+import { coordinatorOf } from "../../parts/server-glyph.tsx";
 
 const TO_DO = { none: "To do", later: "Not urgent", now: "Do this now" } as const;
 const MS_A_SECOND = 1000;

@@ -1,8 +1,8 @@
 /** The difference between two values, line by line; colours are never the only sign. */
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
-import { type DiffLine, diffLines } from "./diff.js";
-import { comparable } from "./value-forms.js";
+import { type DiffLine, diffLines } from "./diff.ts";
+import { comparable } from "./value-forms.ts";
 
 const EMPTY = new Uint8Array();
 const SIGNS: Readonly<Record<DiffLine["kind"], string>> = { same: "", added: "+", removed: "−", skipped: "" };

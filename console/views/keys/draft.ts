@@ -3,11 +3,11 @@
  * It must never overwrite a value that its author has not seen.
  */
 
-import { Compare_CompareResult, Compare_CompareTarget, KV } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { equalBytes } from "../../../src/base/compare-bytes.js";
-import type { Members } from "../../members/members.js";
-import { bytesOf, type KeyName } from "../../parts/key-name.js";
-import type { Version } from "./key-log.js";
+import { Compare_CompareResult, Compare_CompareTarget, KV } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { equalBytes } from "../../../src/base/compare-bytes.ts";
+import type { Members } from "../../members/members.ts";
+import { bytesOf, type KeyName } from "../../parts/key-name.ts";
+import type { Version } from "./key-log.ts";
 
 /** The state of a key that a change was made to. Without a value the key did not exist, at least since `revision`. */
 export type Base = Pick<Version, "revision" | "value" | "lease">;

@@ -3,8 +3,8 @@
  * they are not put into the browser's storage: the page asks before it is left or reloaded with typed text.
  */
 import { useState } from "preact/hooks";
-import type { KeyName } from "../../parts/key-name.js";
-import { type Draft, isTyped } from "./draft.js";
+import type { KeyName } from "../../parts/key-name.ts";
+import { type Draft, isTyped } from "./draft.ts";
 
 /** What the form for a new key holds. From the review on it is a draft like any other. */
 export type NewKeyForm = { readonly text: string; readonly hasEscapes: boolean; readonly value: Uint8Array };

@@ -5,10 +5,10 @@
 
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { utf8Decode, utf8Encode } from "../../../src/base/utf8.js";
-import { onceOnly } from "../../parts/once-only.js";
-import { withLineEndsOf } from "./line-ends.js";
-import { Moved, Review, type StepProps } from "./review.js";
+import { utf8Decode, utf8Encode } from "../../../src/base/utf8.ts";
+import { onceOnly } from "../../parts/once-only.ts";
+import { withLineEndsOf } from "./line-ends.ts";
+import { Moved, Review, type StepProps } from "./review.tsx";
 
 export function Editor(props: StepProps): JSX.Element {
   const { draft, newest, onChange } = props;

@@ -1,17 +1,17 @@
 /** The left half: a search over all keys, and the tree of them while nothing is searched. */
 import type { ComponentChildren, JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { useCluster, useMembers } from "../../members/context.js";
-import { useRights } from "../../members/rights.js";
-import { counted, sizeText, whenText } from "../../parts/format.js";
-import type { KeyName } from "../../parts/key-name.js";
-import { Old } from "../../parts/old.js";
-import { useShortcuts } from "../../shell/shortcuts.js";
-import type { Reading } from "./reading.js";
-import { RowTable } from "./row-table.js";
-import type { Row, Viewport } from "./tree.js";
-import { type Found, useSearch } from "./use-search.js";
-import { useTree } from "./use-tree.js";
+import { useCluster, useMembers } from "../../members/context.ts";
+import { useRights } from "../../members/rights.ts";
+import { counted, sizeText, whenText } from "../../parts/format.ts";
+import type { KeyName } from "../../parts/key-name.ts";
+import { Old } from "../../parts/old.tsx";
+import { useShortcuts } from "../../shell/shortcuts.ts";
+import type { Reading } from "./reading.ts";
+import { RowTable } from "./row-table.tsx";
+import type { Row, Viewport } from "./tree.ts";
+import { type Found, useSearch } from "./use-search.ts";
+import { useTree } from "./use-tree.ts";
 
 /** A list that is older than this says so. */
 const FRESH_MS_MAX = 5000;

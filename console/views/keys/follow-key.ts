@@ -2,14 +2,14 @@
  * Everything that happens to one key, as it happens: its history, and a watch from there on. When the watch ends, both begin again, since only
  * the history tells when the versions in between were written. A hidden tab watches nothing: browsers allow few connections to a host.
  */
-import type { Event } from "../../../src/api/gen/etcd/data_pb.js";
-import { Watch } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { Keyspace } from "../../../src/api/gen/keyspace_pb.js";
-import { isDenied } from "../../members/call-error.js";
-import type { Members } from "../../members/members.js";
-import { pause, visible } from "../../members/poll.js";
-import { bytesOf, type KeyName } from "../../parts/key-name.js";
-import { type KeyLog, logOf, withEvents } from "./key-log.js";
+import type { Event } from "../../../src/api/gen/etcd/data_pb.ts";
+import { Watch } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { Keyspace } from "../../../src/api/gen/keyspace_pb.ts";
+import { isDenied } from "../../members/call-error.ts";
+import type { Members } from "../../members/members.ts";
+import { pause, visible } from "../../members/poll.ts";
+import { bytesOf, type KeyName } from "../../parts/key-name.ts";
+import { type KeyLog, logOf, withEvents } from "./key-log.ts";
 
 const RETRY_MS = 250;
 /** A key may be written thousands of times a second, and is drawn four times. */

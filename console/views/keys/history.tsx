@@ -1,11 +1,11 @@
 /** Every kept version of a key, newest first, each with its difference from the one before, and a way back to it. */
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { countText, sizeText, whenText } from "../../parts/format.js";
-import { diffLines, inBrief } from "./diff.js";
-import { Difference } from "./difference.js";
-import type { KeyLog, Version } from "./key-log.js";
-import { comparable } from "./value-forms.js";
+import { countText, sizeText, whenText } from "../../parts/format.ts";
+import { diffLines, inBrief } from "./diff.ts";
+import { Difference } from "./difference.tsx";
+import type { KeyLog, Version } from "./key-log.ts";
+import { comparable } from "./value-forms.ts";
 
 /** A summary of larger values is their size. */
 const BRIEF_BYTES_MAX = 16 * 1024;

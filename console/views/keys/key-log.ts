@@ -2,8 +2,8 @@
  * The versions of one key, newest first: from its history, then from a watch. Pure.
  * It must never miss or repeat a version between the two, so each source states the revision that it covers.
  */
-import { type Event, Event_EventType } from "../../../src/api/gen/etcd/data_pb.js";
-import type { HistoryResponse, KeyVersion } from "../../../src/api/gen/keyspace_pb.js";
+import { type Event, Event_EventType } from "../../../src/api/gen/etcd/data_pb.ts";
+import type { HistoryResponse, KeyVersion } from "../../../src/api/gen/keyspace_pb.ts";
 
 export type Version = {
   readonly revision: bigint;

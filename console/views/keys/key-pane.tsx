@@ -1,24 +1,24 @@
 /** The right half: one key with its value, its history, and the change that somebody prepares. A name that ends in "/" is a folder too. */
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { Keyspace } from "../../../src/api/gen/keyspace_pb.js";
-import { utf8Decode } from "../../../src/base/utf8.js";
-import { isDenied } from "../../members/call-error.js";
-import { useCluster, useMembers } from "../../members/context.js";
-import { useRights } from "../../members/rights.js";
-import { countText, sizeText } from "../../parts/format.js";
-import { bytesOf, foldersOf, type KeyName, ROOT, textOf } from "../../parts/key-name.js";
-import { Old } from "../../parts/old.js";
-import { ReadOnly } from "../../parts/read-only.js";
-import { fragmentOf } from "../../shell/route.js";
-import { ABSENT, type Draft, type Outcome } from "./draft.js";
-import { Editor } from "./editor.js";
-import { FolderPane } from "./folder/folder-pane.js";
-import { followKey } from "./follow-key.js";
-import { History, writtenText } from "./history.js";
-import { type KeyLog, logOf, type Version, withOlder } from "./key-log.js";
-import { useLeases } from "./use-leases.js";
-import { Value } from "./value.js";
+import { Keyspace } from "../../../src/api/gen/keyspace_pb.ts";
+import { utf8Decode } from "../../../src/base/utf8.ts";
+import { isDenied } from "../../members/call-error.ts";
+import { useCluster, useMembers } from "../../members/context.ts";
+import { useRights } from "../../members/rights.ts";
+import { countText, sizeText } from "../../parts/format.ts";
+import { bytesOf, foldersOf, type KeyName, ROOT, textOf } from "../../parts/key-name.ts";
+import { Old } from "../../parts/old.tsx";
+import { ReadOnly } from "../../parts/read-only.tsx";
+import { fragmentOf } from "../../shell/route.ts";
+import { ABSENT, type Draft, type Outcome } from "./draft.ts";
+import { Editor } from "./editor.tsx";
+import { FolderPane } from "./folder/folder-pane.tsx";
+import { followKey } from "./follow-key.ts";
+import { History, writtenText } from "./history.tsx";
+import { type KeyLog, logOf, type Version, withOlder } from "./key-log.ts";
+import { useLeases } from "./use-leases.ts";
+import { Value } from "./value.tsx";
 
 type Props = {
   readonly name: KeyName;

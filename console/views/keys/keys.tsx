@@ -1,14 +1,14 @@
 /** The keys of the store: a tree and a search on the left, one key with its history on the right. On a narrow screen one of the two is shown. */
 import type { JSX } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { type KeyName, nameOfText, ROOT, textOf } from "../../parts/key-name.js";
-import { ReadOnly } from "../../parts/read-only.js";
-import { go } from "../../shell/route.js";
-import { isTyped } from "./draft.js";
-import { changeDrafts, type Drafts, isFilled, setDraft, useDrafts } from "./drafts.js";
-import { Finder } from "./finder.js";
-import { KeyPane } from "./key-pane.js";
-import { NewKey } from "./new-key.js";
+import { type KeyName, nameOfText, ROOT, textOf } from "../../parts/key-name.ts";
+import { ReadOnly } from "../../parts/read-only.tsx";
+import { go } from "../../shell/route.ts";
+import { isTyped } from "./draft.ts";
+import { changeDrafts, type Drafts, isFilled, setDraft, useDrafts } from "./drafts.ts";
+import { Finder } from "./finder.tsx";
+import { KeyPane } from "./key-pane.tsx";
+import { NewKey } from "./new-key.tsx";
 import "./keys.css";
 
 /** `argument`: the key or folder beside the tree, as text. */

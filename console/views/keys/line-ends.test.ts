@@ -1,6 +1,6 @@
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { withLineEndsOf } from "./line-ends.js";
+import { withLineEndsOf } from "./line-ends.ts";
 
 test("withLineEndsOf keeps the end of each line that was not touched", () => {
   const before = "a\r\nb\nc\rd";

@@ -2,13 +2,13 @@
 
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { utf8Encode } from "../../../src/base/utf8.js";
-import { useRights } from "../../members/rights.js";
-import { type KeyName, nameOf, nameOfText, textOf } from "../../parts/key-name.js";
-import { onceOnly } from "../../parts/once-only.js";
-import { ABSENT, isTyped } from "./draft.js";
-import { changeDrafts, type Drafts, EMPTY_FORM, type NewKeyForm, setDraft } from "./drafts.js";
-import { ValueBox } from "./editor.js";
+import { utf8Encode } from "../../../src/base/utf8.ts";
+import { useRights } from "../../members/rights.ts";
+import { type KeyName, nameOf, nameOfText, textOf } from "../../parts/key-name.ts";
+import { onceOnly } from "../../parts/once-only.ts";
+import { ABSENT, isTyped } from "./draft.ts";
+import { changeDrafts, type Drafts, EMPTY_FORM, type NewKeyForm, setDraft } from "./drafts.ts";
+import { ValueBox } from "./editor.tsx";
 
 type Props = { readonly drafts: Drafts; readonly onReview: (name: KeyName) => void };
 

@@ -2,9 +2,9 @@
  * Reads the entries of a folder or a search, and says when to read them again. A page must cost its server next to nothing, so the more keys
  * the server had to look at, the longer the page waits.
  */
-import type { FindKeysResponse } from "../../../src/api/gen/keyspace_pb.js";
-import { type KeyName, nameOf, ROOT } from "../../parts/key-name.js";
-import { entryOf, type Listing, type Stretch } from "./tree.js";
+import type { FindKeysResponse } from "../../../src/api/gen/keyspace_pb.ts";
+import { type KeyName, nameOf, ROOT } from "../../parts/key-name.ts";
+import { entryOf, type Listing, type Stretch } from "./tree.ts";
 
 /** What is known about a reading, besides its entries. */
 export type Reading = {

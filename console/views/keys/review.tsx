@@ -2,19 +2,19 @@
 
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { messageOf } from "../../../src/base/errors.js";
-import { utf8Decode } from "../../../src/base/utf8.js";
-import { CallError, CODE, isDenied } from "../../members/call-error.js";
-import { useCluster, useMembers } from "../../members/context.js";
-import type { Members } from "../../members/members.js";
-import { countText } from "../../parts/format.js";
-import type { KeyName } from "../../parts/key-name.js";
-import { onceOnly } from "../../parts/once-only.js";
-import { Difference } from "./difference.js";
-import { type Base, type Draft, isChanged, isTyped, type Outcome, save } from "./draft.js";
-import { draftOf } from "./drafts.js";
-import { isJson } from "./json-text.js";
-import { formsOf } from "./value-forms.js";
+import { messageOf } from "../../../src/base/errors.ts";
+import { utf8Decode } from "../../../src/base/utf8.ts";
+import { CallError, CODE, isDenied } from "../../members/call-error.ts";
+import { useCluster, useMembers } from "../../members/context.ts";
+import type { Members } from "../../members/members.ts";
+import { countText } from "../../parts/format.ts";
+import type { KeyName } from "../../parts/key-name.ts";
+import { onceOnly } from "../../parts/once-only.ts";
+import { Difference } from "./difference.tsx";
+import { type Base, type Draft, isChanged, isTyped, type Outcome, save } from "./draft.ts";
+import { draftOf } from "./drafts.ts";
+import { isJson } from "./json-text.ts";
+import { formsOf } from "./value-forms.ts";
 
 export type StepProps = {
   readonly name: KeyName;

@@ -1,9 +1,9 @@
 /** One row of the tree or of a search. */
 import type { JSX } from "preact";
-import { countText, sizeText } from "../../parts/format.js";
-import { type KeyName, textOf } from "../../parts/key-name.js";
-import { fragmentOf } from "../../shell/route.js";
-import type { Row } from "./tree.js";
+import { countText, sizeText } from "../../parts/format.ts";
+import { type KeyName, textOf } from "../../parts/key-name.ts";
+import { fragmentOf } from "../../shell/route.ts";
+import type { Row } from "./tree.ts";
 
 const INDENT_PX = 16;
 /** Deeper rows are not indented further, so that their names stay in view. */

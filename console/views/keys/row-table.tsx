@@ -4,11 +4,11 @@
  */
 import type { JSX, RefObject, TargetedKeyboardEvent } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { present } from "../../../src/base/assert.js";
-import type { KeyName } from "../../parts/key-name.js";
-import { RowLine } from "./row-line.js";
-import type { Row, Viewport } from "./tree.js";
-import { useLeases } from "./use-leases.js";
+import { present } from "../../../src/base/assert.ts";
+import type { KeyName } from "../../parts/key-name.ts";
+import { RowLine } from "./row-line.tsx";
+import type { Row, Viewport } from "./tree.ts";
+import { useLeases } from "./use-leases.ts";
 
 /** The height of a row, as keys.css has it. */
 const ROW_PX = 28;

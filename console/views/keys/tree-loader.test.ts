@@ -1,16 +1,16 @@
 /** The tree against the server's own listing of a real store: after any puts, deletes and scrolling, its rows equal a fresh listing. */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { callUnary, StoreBackend } from "../../../src/api/etcd/testing/store-backend.js";
-import { keyspaceService } from "../../../src/api/synod/keyspace/keyspace-service.js";
-import { handlersOf } from "../../../src/api/testing/handlers.js";
-import { fc } from "../../../src/base/testing/fast-check.js";
-import { sized } from "../../../src/base/testing/run-settings.js";
-import { prefixEnd } from "../../../src/core/kv/model.js";
-import type { Members } from "../../members/members.js";
-import { bytesOf, foldersOf, type KeyName, ROOT } from "../../parts/key-name.js";
-import { type Listings, type Row, rowsOf, stretchesOf } from "./tree.js";
-import { TreeLoader } from "./tree-loader.js";
+import { callUnary, StoreBackend } from "../../../src/api/etcd/testing/store-backend.ts";
+import { keyspaceService } from "../../../src/api/synod/keyspace/keyspace-service.ts";
+import { handlersOf } from "../../../src/api/testing/handlers.ts";
+import { fc } from "../../../src/base/testing/fast-check.ts";
+import { sized } from "../../../src/base/testing/run-settings.ts";
+import { prefixEnd } from "../../../src/core/kv/model.ts";
+import type { Members } from "../../members/members.ts";
+import { bytesOf, foldersOf, type KeyName, ROOT } from "../../parts/key-name.ts";
+import { type Listings, type Row, rowsOf, stretchesOf } from "./tree.ts";
+import { TreeLoader } from "./tree-loader.ts";
 
 const VIEWPORT_ROWS = 5;
 /** Each round may bring further folders into view. */

@@ -1,9 +1,9 @@
 /** Asks a server for parts of the tree, in one round. It changes no listing: the result is a new set of them. */
-import { Keyspace } from "../../../src/api/gen/keyspace_pb.js";
-import type { Members } from "../../members/members.js";
-import { bytesOf, foldersOf, type KeyName, ROOT } from "../../parts/key-name.js";
-import { Reader } from "./reading.js";
-import { type Listing, type Listings, merged, PAGE_ENTRIES, type Stretch } from "./tree.js";
+import { Keyspace } from "../../../src/api/gen/keyspace_pb.ts";
+import type { Members } from "../../members/members.ts";
+import { bytesOf, foldersOf, type KeyName, ROOT } from "../../parts/key-name.ts";
+import { Reader } from "./reading.ts";
+import { type Listing, type Listings, merged, PAGE_ENTRIES, type Stretch } from "./tree.ts";
 
 type Options = { readonly withDeleted: boolean; readonly signal: AbortSignal };
 

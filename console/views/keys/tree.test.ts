@@ -2,11 +2,11 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
-import { Event_EventType, EventSchema } from "../../../src/api/gen/etcd/data_pb.js";
-import { HistoryResponseSchema } from "../../../src/api/gen/keyspace_pb.js";
-import { type KeyName, ROOT } from "../../parts/key-name.js";
-import { logOf, withEvents, withOlder } from "./key-log.js";
-import { type Entry, type Listing, merged, rowsOf, stretchesOf } from "./tree.js";
+import { Event_EventType, EventSchema } from "../../../src/api/gen/etcd/data_pb.ts";
+import { HistoryResponseSchema } from "../../../src/api/gen/keyspace_pb.ts";
+import { type KeyName, ROOT } from "../../parts/key-name.ts";
+import { logOf, withEvents, withOlder } from "./key-log.ts";
+import { type Entry, type Listing, merged, rowsOf, stretchesOf } from "./tree.ts";
 
 /** `app/` is a folder, `app` a key. */
 function entry(name: string, revision = 1): Entry {

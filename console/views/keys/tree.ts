@@ -2,8 +2,8 @@
  * The keys as a tree of folders, of which the page has loaded a part. Pure: answers of the server go in, rows come out.
  * It must never lose a place: a newer answer replaces just the stretch of keys that it covers.
  */
-import type { KeyEntry } from "../../../src/api/gen/keyspace_pb.js";
-import { foldersOf, joined, type KeyName, nameOf, ROOT } from "../../parts/key-name.js";
+import type { KeyEntry } from "../../../src/api/gen/keyspace_pb.ts";
+import { foldersOf, joined, type KeyName, nameOf, ROOT } from "../../parts/key-name.ts";
 
 /** A key, or a folder with the sums of its keys. */
 export type Entry = {

@@ -1,8 +1,8 @@
 /** How long the leases of the keys in view have left. It asks seldom and counts down between: a lease that is kept alive is renewed often. */
 import { useEffect, useState } from "preact/hooks";
-import { Lease, type LeaseTimeToLiveResponse } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { useMembers } from "../../members/context.js";
-import { usePoll } from "../../members/poll.js";
+import { Lease, type LeaseTimeToLiveResponse } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { useMembers } from "../../members/context.ts";
+import { usePoll } from "../../members/poll.ts";
 
 const ASK_EVERY_SECONDS_MAX = 5;
 const SECOND = 1000;

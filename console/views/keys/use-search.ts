@@ -1,10 +1,10 @@
 /** The keys of the whole store that contain a text. The search is repeated, so that its result follows the store. */
-import { Keyspace } from "../../../src/api/gen/keyspace_pb.js";
-import { useMembers } from "../../members/context.js";
-import { type Polled, pause, usePoll } from "../../members/poll.js";
-import { bytesOf, nameOfText, ROOT } from "../../parts/key-name.js";
-import { paceOf, Reader, type Reading } from "./reading.js";
-import type { Row } from "./tree.js";
+import { Keyspace } from "../../../src/api/gen/keyspace_pb.ts";
+import { useMembers } from "../../members/context.ts";
+import { type Polled, pause, usePoll } from "../../members/poll.ts";
+import { bytesOf, nameOfText, ROOT } from "../../parts/key-name.ts";
+import { paceOf, Reader, type Reading } from "./reading.ts";
+import type { Row } from "./tree.ts";
 
 /** More than a person reads: a longer text finds the rest. */
 const FOUND_MAX = 1000;

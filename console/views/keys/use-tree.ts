@@ -1,11 +1,11 @@
 /** The rows of the tree, loaded as far as somebody looks. Those in view follow the store. */
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
-import { useMembers } from "../../members/context.js";
-import { type Polled, pause, usePoll } from "../../members/poll.js";
-import { foldersOf, type KeyName, ROOT } from "../../parts/key-name.js";
-import { paceOf, type Reading } from "./reading.js";
-import { type Listings, type Row, rowsOf, stretchesOf, type Viewport } from "./tree.js";
-import { TreeLoader } from "./tree-loader.js";
+import { useMembers } from "../../members/context.ts";
+import { type Polled, pause, usePoll } from "../../members/poll.ts";
+import { foldersOf, type KeyName, ROOT } from "../../parts/key-name.ts";
+import { paceOf, type Reading } from "./reading.ts";
+import { type Listings, type Row, rowsOf, stretchesOf, type Viewport } from "./tree.ts";
+import { TreeLoader } from "./tree-loader.ts";
 
 /** While a person scrolls, nothing is asked for until the rows have stood still for this long. */
 const SCROLLING_MS = 60;

@@ -1,11 +1,11 @@
 /** Keys and values as people see them: no byte is lost on the way, and what is too long stays short. */
 import { deepEqual, equal, notEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { sized } from "../../../src/base/testing/run-settings.js";
-import { bytesOf, foldersOf, nameOf, nameOfText, textOf } from "../../parts/key-name.js";
-import { diffLines, inBrief } from "./diff.js";
-import { linesOfJson } from "./json-text.js";
-import { comparable, formsOf, hexLines } from "./value-forms.js";
+import { sized } from "../../../src/base/testing/run-settings.ts";
+import { bytesOf, foldersOf, nameOf, nameOfText, textOf } from "../../parts/key-name.ts";
+import { diffLines, inBrief } from "./diff.ts";
+import { linesOfJson } from "./json-text.ts";
+import { comparable, formsOf, hexLines } from "./value-forms.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

@@ -1,6 +1,6 @@
 /** The three forms in which a value is shown. Its bytes are never changed by it. */
-import { utf8Decode } from "../../../src/base/utf8.js";
-import { linesOfJson } from "./json-text.js";
+import { utf8Decode } from "../../../src/base/utf8.ts";
+import { linesOfJson } from "./json-text.ts";
 
 export type Form = "text" | "json" | "hex";
 

@@ -1,8 +1,8 @@
 /** A value as text, JSON or bytes. Only the start of a long one is shown: a megabyte at once would stop the page. */
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { sizeText } from "../../parts/format.js";
-import { type Form, formsOf, hexLines } from "./value-forms.js";
+import { sizeText } from "../../parts/format.ts";
+import { type Form, formsOf, hexLines } from "./value-forms.ts";
 
 const FORMS: ReadonlyArray<readonly [Form, string]> = [
   ["text", "Text"],

@@ -1,9 +1,9 @@
 /** How a further server comes in: the command for its machine, made for this cluster as it is now. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import type { StatusResponse } from "../../../src/api/gen/admin_pb.js";
-import { isLocal, joinCommand, joinNeeds } from "../../../src/api/operator/join-command.js";
-import { promotesByItself } from "../../../src/api/operator/members.js";
+import type { StatusResponse } from "../../../src/api/gen/admin_pb.ts";
+import { isLocal, joinCommand, joinNeeds } from "../../../src/api/operator/join-command.ts";
+import { promotesByItself } from "../../../src/api/operator/members.ts";
 
 export function Addition({ view }: { readonly view: StatusResponse }): JSX.Element {
   const [copied, setCopied] = useState("");

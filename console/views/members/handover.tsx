@@ -1,8 +1,8 @@
 /** The choice of the next coordinator. */
 import type { JSX } from "preact";
-import type { Member, StatusResponse } from "../../../src/api/gen/admin_pb.js";
-import { membersOf } from "../../../src/api/operator/members.js";
-import { Question } from "./question.js";
+import type { Member, StatusResponse } from "../../../src/api/gen/admin_pb.ts";
+import { membersOf } from "../../../src/api/operator/members.ts";
+import { Question } from "./question.tsx";
 
 type Props = {
   readonly view: StatusResponse;

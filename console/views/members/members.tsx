@@ -4,20 +4,20 @@
  */
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import type { StatusResponse } from "../../../src/api/gen/admin_pb.js";
-import { newest } from "../../../src/api/operator/diagnosis.js";
-import { withAllRestrictions } from "../../../src/api/operator/join-command.js";
-import { configurationLine, membersOf } from "../../../src/api/operator/members.js";
-import { explain } from "../../../src/api/operator/verdict.js";
-import { useCluster, useMembers } from "../../members/context.js";
-import type { Cluster } from "../../members/members.js";
-import { NeedsRoot, ReadOnly } from "../../parts/read-only.js";
-import { coordinatorOf } from "../../parts/server-glyph.js";
-import { Addition } from "./addition.js";
-import { Handover } from "./handover.js";
-import { Removal } from "./removal.js";
-import { Servers } from "./servers.js";
-import { type Changes, useChanges } from "./use-changes.js";
+import type { StatusResponse } from "../../../src/api/gen/admin_pb.ts";
+import { newest } from "../../../src/api/operator/diagnosis.ts";
+import { withAllRestrictions } from "../../../src/api/operator/join-command.ts";
+import { configurationLine, membersOf } from "../../../src/api/operator/members.ts";
+import { explain } from "../../../src/api/operator/verdict.ts";
+import { useCluster, useMembers } from "../../members/context.ts";
+import type { Cluster } from "../../members/members.ts";
+import { NeedsRoot, ReadOnly } from "../../parts/read-only.tsx";
+import { coordinatorOf } from "../../parts/server-glyph.tsx";
+import { Addition } from "./addition.tsx";
+import { Handover } from "./handover.tsx";
+import { Removal } from "./removal.tsx";
+import { Servers } from "./servers.tsx";
+import { type Changes, useChanges } from "./use-changes.ts";
 import "./members.css";
 
 export function MembersView(): JSX.Element {

@@ -1,7 +1,7 @@
 /** A question before a change. As a modal dialog, it closes on Escape, and gives the focus back to the button that opened it. */
 import type { ComponentChildren, JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { onceOnly } from "../../parts/once-only.js";
+import { onceOnly } from "../../parts/once-only.ts";
 
 export type Answer = { readonly label: string; readonly isHarmful?: boolean; readonly act: () => void };
 

@@ -1,8 +1,8 @@
 /** The consequences of removing a member, and the button that does it. */
 import type { JSX } from "preact";
-import type { Member, StatusResponse } from "../../../src/api/gen/admin_pb.js";
-import { removalLines } from "../../../src/api/operator/removal.js";
-import { Question } from "./question.js";
+import type { Member, StatusResponse } from "../../../src/api/gen/admin_pb.ts";
+import { removalLines } from "../../../src/api/operator/removal.ts";
+import { Question } from "./question.tsx";
 
 type Props = {
   readonly view: StatusResponse;

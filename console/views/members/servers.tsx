@@ -1,12 +1,12 @@
 /** The members as a table, with what can be done to each. */
 import type { JSX } from "preact";
-import type { Member, StatusResponse } from "../../../src/api/gen/admin_pb.js";
-import type { ServerRow } from "../../../src/api/operator/gather.js";
-import { memberNote, membersOf, tieBreakOf } from "../../../src/api/operator/members.js";
-import type { Cluster } from "../../members/members.js";
-import { sizeText, spanText } from "../../parts/format.js";
-import { coordinatorOf, type Part, partOf, ServerGlyph } from "../../parts/server-glyph.js";
-import type { Changes } from "./use-changes.js";
+import type { Member, StatusResponse } from "../../../src/api/gen/admin_pb.ts";
+import type { ServerRow } from "../../../src/api/operator/gather.ts";
+import { memberNote, membersOf, tieBreakOf } from "../../../src/api/operator/members.ts";
+import type { Cluster } from "../../members/members.ts";
+import { sizeText, spanText } from "../../parts/format.ts";
+import { coordinatorOf, type Part, partOf, ServerGlyph } from "../../parts/server-glyph.tsx";
+import type { Changes } from "./use-changes.ts";
 
 type Props = {
   readonly cluster: Cluster;

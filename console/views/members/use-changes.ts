@@ -1,10 +1,10 @@
 /** The calls that change the members. Each is made once, for the members that the person saw: a server that knows newer ones refuses. */
 import { useState } from "preact/hooks";
-import { Admin, type ChangeMembersRequest, type Member, type StatusResponse } from "../../../src/api/gen/admin_pb.js";
-import { messageOf } from "../../../src/base/errors.js";
-import { CallError } from "../../members/call-error.js";
-import { useMembers } from "../../members/context.js";
-import { timeOfDay } from "../../parts/format.js";
+import { Admin, type ChangeMembersRequest, type Member, type StatusResponse } from "../../../src/api/gen/admin_pb.ts";
+import { messageOf } from "../../../src/base/errors.ts";
+import { CallError } from "../../members/call-error.ts";
+import { useMembers } from "../../members/context.ts";
+import { timeOfDay } from "../../parts/format.ts";
 
 /** A server gives up before that, and says why. */
 const ANSWER_MS_MAX = 10_000;

@@ -1,8 +1,8 @@
 /** Ranges of keys in words. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { Permission_Type } from "../../../src/api/gen/etcd/auth_pb.js";
-import { rightOf } from "./directory.js";
+import { Permission_Type } from "../../../src/api/gen/etcd/auth_pb.ts";
+import { rightOf } from "./directory.ts";
 
 test("a range is told as the key, prefix or stretch that it is", () => {
   const cases = [

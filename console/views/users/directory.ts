@@ -1,11 +1,11 @@
 /** The users and roles, as far as the page may read them, and their rights in words. */
-import { type Permission, Permission_Type } from "../../../src/api/gen/etcd/auth_pb.js";
-import { Auth } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { hasServerCode } from "../../members/call-error.js";
-import { ROOT_ROLE } from "../../members/identity.js";
-import type { Members } from "../../members/members.js";
-import { contains } from "../../parts/contains.js";
-import { nameOf, shownText, textOf } from "../../parts/key-name.js";
+import { type Permission, Permission_Type } from "../../../src/api/gen/etcd/auth_pb.ts";
+import { Auth } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { hasServerCode } from "../../members/call-error.ts";
+import { ROOT_ROLE } from "../../members/identity.ts";
+import type { Members } from "../../members/members.ts";
+import { contains } from "../../parts/contains.ts";
+import { nameOf, shownText, textOf } from "../../parts/key-name.ts";
 
 /** A range of keys: `words`, then `keys` as its first key and its end. */
 export type Right = { readonly access: string; readonly words: string; readonly keys: readonly string[] };

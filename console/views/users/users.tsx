@@ -1,13 +1,13 @@
 /** Who may do what: users with their roles, and roles with their rights. It changes nothing. */
 import type { JSX } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
-import { useMembers } from "../../members/context.js";
-import { usePoll } from "../../members/poll.js";
-import { countText } from "../../parts/format.js";
-import { shownText } from "../../parts/key-name.js";
-import { Old } from "../../parts/old.js";
-import { useShortcuts } from "../../shell/shortcuts.js";
-import { DirectoryReader, type Role, type User } from "./directory.js";
+import { useMembers } from "../../members/context.ts";
+import { usePoll } from "../../members/poll.ts";
+import { countText } from "../../parts/format.ts";
+import { shownText } from "../../parts/key-name.ts";
+import { Old } from "../../parts/old.tsx";
+import { useShortcuts } from "../../shell/shortcuts.ts";
+import { DirectoryReader, type Role, type User } from "./directory.ts";
 import "./users.css";
 
 const EVERY_MS = 1000;

@@ -1,12 +1,12 @@
 /** The calls of etcd's API that the mirror makes, answered from a simulated cluster. */
-import { readTxnRequest } from "../../../src/api/etcd/kv/kv-requests.js";
-import { FENCE_ID } from "../../../src/base/fence.js";
-import { FieldReader } from "../../../src/base/field-reader.js";
-import { errorText } from "../../../src/core/kv/error.js";
-import { leaseId, type OperationResult, type TxnResult } from "../../../src/core/kv/model.js";
-import { checkTxn } from "../../../src/core/kv/operations/txn-check.js";
-import type { SimCluster } from "./cluster.js";
-import { FENCED, refusal, type SimStore } from "./store.js";
+import { readTxnRequest } from "../../../src/api/etcd/kv/kv-requests.ts";
+import { FENCE_ID } from "../../../src/base/fence.ts";
+import { FieldReader } from "../../../src/base/field-reader.ts";
+import { errorText } from "../../../src/core/kv/error.ts";
+import { leaseId, type OperationResult, type TxnResult } from "../../../src/core/kv/model.ts";
+import { checkTxn } from "../../../src/core/kv/operations/txn-check.ts";
+import type { SimCluster } from "./cluster.ts";
+import { FENCED, refusal, type SimStore } from "./store.ts";
 
 const CORRUPT = 2;
 

@@ -1,14 +1,14 @@
 /** The mirror's port to one store: calls that take time, fail over, and get lost as those of a real `Caller` do. */
-import { isPassing } from "../../../src/client/checks.js";
-import { StoreError } from "../../../src/client/error.js";
-import { KV } from "../../../src/client/wire/etcd.js";
-import { encode, type Message, type Method } from "../../../src/client/wire/protobuf.js";
-import { FIRST_KEY } from "../../../src/core/kv/model.js";
-import { Compacted, type RevisionSlice, type Source } from "../../../src/tools/common/follow/cluster.js";
-import type { Calls } from "../../../src/tools/mirror/ports.js";
-import type { World } from "../world.js";
-import { ANSWERS, LOCAL, type Request } from "./answers.js";
-import type { Member, Network } from "./cluster.js";
+import { isPassing } from "../../../src/client/checks.ts";
+import { StoreError } from "../../../src/client/error.ts";
+import { KV } from "../../../src/client/wire/etcd.ts";
+import { encode, type Message, type Method } from "../../../src/client/wire/protobuf.ts";
+import { FIRST_KEY } from "../../../src/core/kv/model.ts";
+import { Compacted, type RevisionSlice, type Source } from "../../../src/tools/common/follow/cluster.ts";
+import type { Calls } from "../../../src/tools/mirror/ports.ts";
+import type { World } from "../world.ts";
+import { ANSWERS, LOCAL, type Request } from "./answers.ts";
+import type { Member, Network } from "./cluster.ts";
 
 const TIMEOUT_MS = 5000;
 /** etcd works on a request for this long. */

@@ -1,6 +1,6 @@
 /** The members of a simulated cluster, and the network between them and the mirror. All members share one store. */
-import type { World } from "../world.js";
-import { SimStore } from "./store.js";
+import type { World } from "../world.ts";
+import { SimStore } from "./store.ts";
 
 /** `mute`: its ports are open, but it is starting or frozen. `closing`: it has closed the port for clients, and still has some. */
 export type State = "serves" | "mute" | "closing" | "down";

@@ -1,6 +1,6 @@
 /** What may go wrong during a move. Faults overlap each other, and the stop of the old servers. */
-import type { SimCluster } from "./cluster.js";
-import type { Stage } from "./stage.js";
+import type { SimCluster } from "./cluster.ts";
+import type { Stage } from "./stage.ts";
 
 type Fault = (stage: Stage) => unknown;
 

@@ -1,9 +1,9 @@
 /** Compares each line, metric and exit status of the mirror with the two stores, at the moment when the mirror gives it. */
 import assert from "node:assert/strict";
-import type { World } from "../world.js";
-import type { SimCluster } from "./cluster.js";
-import type { Flags, SimMirror } from "./process.js";
-import type { SimLease, SimStore } from "./store.js";
+import type { World } from "../world.ts";
+import type { SimCluster } from "./cluster.ts";
+import type { Flags, SimMirror } from "./process.ts";
+import type { SimLease, SimStore } from "./store.ts";
 
 /** The mirror learns of a change within this time: it checks each second, and a watch may be late. */
 const NOTICE_MS = 2700;

@@ -1,7 +1,7 @@
 /** The clients of the source: few keys that come and go, leases, and now and then a revision that fits no plain transaction. */
-import { leaseId, type Operation, prefixEnd } from "../../../src/core/kv/model.js";
-import { bytes } from "../../../src/core/kv/testing/kit.js";
-import type { Stage } from "./stage.js";
+import { leaseId, type Operation, prefixEnd } from "../../../src/core/kv/model.ts";
+import { bytes } from "../../../src/core/kv/testing/kit.ts";
+import type { Stage } from "./stage.ts";
 
 /** Two groups of this size exceed the limit of a transaction. */
 const GROUP = 66;

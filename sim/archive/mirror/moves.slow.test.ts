@@ -1,10 +1,10 @@
 /** The exact mirror on simulated ports. TEST_SEED=FIRST adds fifty seeds from that one on. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { IS_SHORT, SEED, sized } from "../../../src/base/testing/run-settings.js";
-import { GRAVE, PASSING } from "./faults.js";
-import { runSeed } from "./run.js";
-import type { Tally } from "./stage.js";
+import { IS_SHORT, SEED, sized } from "../../../src/base/testing/run-settings.ts";
+import { GRAVE, PASSING } from "./faults.ts";
+import { runSeed } from "./run.ts";
+import type { Tally } from "./stage.ts";
 
 const range = (first: number, count: number): readonly number[] => Array.from({ length: count }, (_, at) => first + at);
 

@@ -1,12 +1,12 @@
 /** One run of the real mirror on simulated ports. After its end, nothing that it waits for happens. */
 
-import { NEVER } from "../../../src/client/waiting.js";
-import { mirrorExactly } from "../../../src/tools/mirror/exact.js";
-import type { PACE } from "../../../src/tools/mirror/mirror.js";
-import type { Ports } from "../../../src/tools/mirror/ports.js";
-import { mirrorMetrics, newMirrorStatus } from "../../../src/tools/mirror/status.js";
-import { type Host, SimCaller } from "./caller.js";
-import type { SimCluster } from "./cluster.js";
+import { NEVER } from "../../../src/client/waiting.ts";
+import { mirrorExactly } from "../../../src/tools/mirror/exact.ts";
+import type { PACE } from "../../../src/tools/mirror/mirror.ts";
+import type { Ports } from "../../../src/tools/mirror/ports.ts";
+import { mirrorMetrics, newMirrorStatus } from "../../../src/tools/mirror/status.ts";
+import { type Host, SimCaller } from "./caller.ts";
+import type { SimCluster } from "./cluster.ts";
 
 export type Flags = {
   readonly source: readonly string[];

@@ -1,10 +1,10 @@
 /** One seed: an operator moves a cluster by the manual, more or less, while faults come. A stop must have a cause in the story. */
 import assert from "node:assert/strict";
-import { StoreError } from "../../../src/client/error.js";
-import { PACE } from "../../../src/tools/mirror/mirror.js";
-import { GRAVE, PASSING } from "./faults.js";
-import { keepWriting } from "./load.js";
-import { Stage, type Tally } from "./stage.js";
+import { StoreError } from "../../../src/client/error.ts";
+import { PACE } from "../../../src/tools/mirror/mirror.ts";
+import { GRAVE, PASSING } from "./faults.ts";
+import { keepWriting } from "./load.ts";
+import { Stage, type Tally } from "./stage.ts";
 
 /** Enough for any step once the faults have ended: a hung watch takes 30 s. */
 const STEP_MS = 90_000;

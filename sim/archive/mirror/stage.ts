@@ -1,12 +1,12 @@
 /** Two clusters, a mirror between them, and the moves that an operator and the clients can make. Every claim goes to the judge. */
 
-import { leaseId } from "../../../src/core/kv/model.js";
-import { bytes } from "../../../src/core/kv/testing/kit.js";
-import { PACE } from "../../../src/tools/mirror/mirror.js";
-import { World } from "../world.js";
-import { type Member, Network, SimCluster } from "./cluster.js";
-import { Judge } from "./judge.js";
-import { type Flags, SimMirror } from "./process.js";
+import { leaseId } from "../../../src/core/kv/model.ts";
+import { bytes } from "../../../src/core/kv/testing/kit.ts";
+import { PACE } from "../../../src/tools/mirror/mirror.ts";
+import { World } from "../world.ts";
+import { type Member, Network, SimCluster } from "./cluster.ts";
+import { Judge } from "./judge.ts";
+import { type Flags, SimMirror } from "./process.ts";
 
 export type Tally = Map<string, number>;
 

@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { StoreError, type StoreErrorCode } from "../../../src/client/error.js";
-import { FIRST_KEY, leaseId } from "../../../src/core/kv/model.js";
-import { bytes } from "../../../src/core/kv/testing/kit.js";
-import { type Member, SimCluster } from "./cluster.js";
-import { Stage } from "./stage.js";
-import { SimStore } from "./store.js";
+import { StoreError, type StoreErrorCode } from "../../../src/client/error.ts";
+import { FIRST_KEY, leaseId } from "../../../src/core/kv/model.ts";
+import { bytes } from "../../../src/core/kv/testing/kit.ts";
+import { type Member, SimCluster } from "./cluster.ts";
+import { Stage } from "./stage.ts";
+import { SimStore } from "./store.ts";
 
 const SOURCES = new URL("../../../../src/tools/mirror/", import.meta.url);
 const STEP_MS = 75_000;

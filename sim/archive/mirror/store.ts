@@ -1,17 +1,17 @@
 /** One cluster's data: the real state machine, with etcd's rules around it. It notes who made each revision, for the judge. */
 
-import { codeOfText } from "../../../src/client/calls/call-error.js";
-import { StoreError } from "../../../src/client/error.js";
-import { Event } from "../../../src/client/wire/etcd.js";
-import { encode } from "../../../src/client/wire/protobuf.js";
-import { errorText } from "../../../src/core/kv/error.js";
-import { FIRST_KEY, type LeaseId, leaseId, type Pair } from "../../../src/core/kv/model.js";
-import type { Command } from "../../../src/core/kv/operations/command.js";
-import type { Reply } from "../../../src/core/kv/operations/reply.js";
-import { Store } from "../../../src/core/kv/store.js";
-import { eventsOf, keysOfLease, run } from "../../../src/core/kv/testing/kit.js";
-import type { RevisionSlice } from "../../../src/tools/common/follow/cluster.js";
-import type { World } from "../world.js";
+import { codeOfText } from "../../../src/client/calls/call-error.ts";
+import { StoreError } from "../../../src/client/error.ts";
+import { Event } from "../../../src/client/wire/etcd.ts";
+import { encode } from "../../../src/client/wire/protobuf.ts";
+import { errorText } from "../../../src/core/kv/error.ts";
+import { FIRST_KEY, type LeaseId, leaseId, type Pair } from "../../../src/core/kv/model.ts";
+import type { Command } from "../../../src/core/kv/operations/command.ts";
+import type { Reply } from "../../../src/core/kv/operations/reply.ts";
+import { Store } from "../../../src/core/kv/store.ts";
+import { eventsOf, keysOfLease, run } from "../../../src/core/kv/testing/kit.ts";
+import type { RevisionSlice } from "../../../src/tools/common/follow/cluster.ts";
+import type { World } from "../world.ts";
 
 export type Author = "client" | "mirror" | "expiry";
 /** `text` is the same for the same events, in whatever order. */

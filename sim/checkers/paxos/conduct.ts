@@ -1,13 +1,13 @@
 /** Checks of a single step or message of one replica: its grants, its pre-votes and its identity. They keep no state. */
-import type { ReplicaState } from "../../../src/paxos/replica.js";
-import { compareBallots, formatBallot } from "../../../src/paxos/terms/ballot.js";
-import { isQuorum } from "../../../src/paxos/terms/configuration.js";
-import type { Event } from "../../../src/paxos/terms/effect.js";
-import { type Address, UNASSIGNED } from "../../../src/paxos/terms/ids.js";
-import type { Header, Message, Pong } from "../../../src/paxos/terms/message.js";
-import type { Durable } from "../../../src/paxos/terms/record.js";
-import type { Candidate } from "../../../src/paxos/terms/state.js";
-import { Violation } from "../../observer.js";
+import type { ReplicaState } from "../../../src/paxos/replica.ts";
+import { compareBallots, formatBallot } from "../../../src/paxos/terms/ballot.ts";
+import { isQuorum } from "../../../src/paxos/terms/configuration.ts";
+import type { Event } from "../../../src/paxos/terms/effect.ts";
+import { type Address, UNASSIGNED } from "../../../src/paxos/terms/ids.ts";
+import type { Header, Message, Pong } from "../../../src/paxos/terms/message.ts";
+import type { Durable } from "../../../src/paxos/terms/record.ts";
+import type { Candidate } from "../../../src/paxos/terms/state.ts";
+import { Violation } from "../../observer.ts";
 
 /**
  * A grant must end once the coordinator's process is known to be gone (PROTOCOL §2.2). This does not apply if another cluster's

@@ -2,15 +2,15 @@
  * Checks that the autopilot never takes the vote of a voter that the coordinator's supporters still hear (PROTOCOL §4.1). It reads the
  * Pongs of one life of one server, on that server's clock, and must not use the autopilot's own records.
  */
-import type { ReplicaState } from "../../../src/paxos/replica.js";
-import { currentConfiguration } from "../../../src/paxos/safety/log.js";
-import { equalBallots } from "../../../src/paxos/terms/ballot.js";
-import { type Configuration, isVoter } from "../../../src/paxos/terms/configuration.js";
-import type { Event } from "../../../src/paxos/terms/effect.js";
-import type { Address, ReplicaId } from "../../../src/paxos/terms/ids.js";
-import { MICROS_A_MILLI } from "../../engine/engine.js";
-import { Violation } from "../../observer.js";
-import type { Timings } from "./timings.js";
+import type { ReplicaState } from "../../../src/paxos/replica.ts";
+import { currentConfiguration } from "../../../src/paxos/safety/log.ts";
+import { equalBallots } from "../../../src/paxos/terms/ballot.ts";
+import { type Configuration, isVoter } from "../../../src/paxos/terms/configuration.ts";
+import type { Event } from "../../../src/paxos/terms/effect.ts";
+import type { Address, ReplicaId } from "../../../src/paxos/terms/ids.ts";
+import { MICROS_A_MILLI } from "../../engine/engine.ts";
+import { Violation } from "../../observer.ts";
+import type { Timings } from "./timings.ts";
 
 /** One per life of a server. */
 export class Hearing {

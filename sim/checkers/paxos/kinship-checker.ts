@@ -2,10 +2,10 @@
  * Checks that messages from another lineage or cluster have no effect, except introductions (PROTOCOL §7.1, invariant 28). It compares the
  * headers itself, and must not use the code that it checks.
  */
-import type { Effect, Event } from "../../../src/paxos/terms/effect.js";
-import type { Message } from "../../../src/paxos/terms/message.js";
-import type { Durable } from "../../../src/paxos/terms/record.js";
-import { type Observer, Violation } from "../../observer.js";
+import type { Effect, Event } from "../../../src/paxos/terms/effect.ts";
+import type { Message } from "../../../src/paxos/terms/message.ts";
+import type { Durable } from "../../../src/paxos/terms/record.ts";
+import { type Observer, Violation } from "../../observer.ts";
 
 /** Found, join and introduce; PROTOCOL §1.3. */
 const INTRODUCING: ReadonlySet<Message["kind"]> = new Set(["hello", "genesis", "genesisAck", "join", "joinReply"]);

@@ -2,9 +2,9 @@
 /** Four voters, of which the first has thin links. While another one pauses, every coordinator needs those links, so none is faster. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { runScenario } from "../../run.js";
-import { drawScenario } from "../../scenario/draw.js";
-import { drain } from "../../testing/drain.js";
+import { runScenario } from "../../run.ts";
+import { drawScenario } from "../../scenario/draw.ts";
+import { drain } from "../../testing/drain.ts";
 
 const SEED = 886_378;
 

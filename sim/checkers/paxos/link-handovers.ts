@@ -1,7 +1,7 @@
 /** Checks that the office does not flap for the speed of links (PROTOCOL §1.11). It goes by the network's speeds, not by the servers' own. */
-import type { Event } from "../../../src/paxos/terms/effect.js";
-import type { Cluster } from "../../cluster/cluster.js";
-import { type Observer, Violation } from "../../observer.js";
+import type { Event } from "../../../src/paxos/terms/effect.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { type Observer, Violation } from "../../observer.ts";
 
 export class LinkHandoverChecker implements Observer {
   private readonly cluster: () => Cluster;

@@ -3,11 +3,11 @@
  * vote away. These checks count for themselves, and must use no quorum rule of the program.
  */
 
-import type { Batch } from "../../../src/paxos/terms/batch.js";
-import type { Configuration } from "../../../src/paxos/terms/configuration.js";
-import type { Address, ReplicaId, Slot } from "../../../src/paxos/terms/ids.js";
-import type { History } from "../../../src/paxos/testing/invariants/cluster.js";
-import { Violation } from "../../observer.js";
+import type { Batch } from "../../../src/paxos/terms/batch.ts";
+import type { Configuration } from "../../../src/paxos/terms/configuration.ts";
+import type { Address, ReplicaId, Slot } from "../../../src/paxos/terms/ids.ts";
+import type { History } from "../../../src/paxos/testing/invariants/cluster.ts";
+import { Violation } from "../../observer.ts";
 
 /** A slot is decided, so its writes are about to be acknowledged. More than half of the voters must have synced it. */
 export function checkCopies(history: History, { voters }: Configuration, slot: Slot, batch: Batch): void {

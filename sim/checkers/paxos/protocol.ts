@@ -2,16 +2,16 @@
  * Checks the protocol's invariants over a whole run (PROTOCOL §7.1, sort S). It feeds src/paxos/testing/invariants/cluster.ts with everything that
  * replicas write, send and decide, across restarts. It must never change a replica.
  */
-import { present } from "../../../src/base/assert.js";
-import type { ReplicaState } from "../../../src/paxos/replica.js";
-import { currentConfiguration, hasSkippedSnapshot, needsSnapshot } from "../../../src/paxos/safety/log.js";
-import { type Ballot, equalBallots } from "../../../src/paxos/terms/ballot.js";
-import type { Batch } from "../../../src/paxos/terms/batch.js";
-import { type Configuration, FOUNDING_EPOCH } from "../../../src/paxos/terms/configuration.js";
-import type { Effect, Event, PledgeSend } from "../../../src/paxos/terms/effect.js";
-import { type Address, type DiskId, type ReplicaId, type Slot, slot, UNASSIGNED } from "../../../src/paxos/terms/ids.js";
-import type { Header, Message, PromiseEntry, PromiseReply } from "../../../src/paxos/terms/message.js";
-import { applyRecord, copyDurable, type Durable, durableDecided, lastStored, type WalRecord } from "../../../src/paxos/terms/record.js";
+import { present } from "../../../src/base/assert.ts";
+import type { ReplicaState } from "../../../src/paxos/replica.ts";
+import { currentConfiguration, hasSkippedSnapshot, needsSnapshot } from "../../../src/paxos/safety/log.ts";
+import { type Ballot, equalBallots } from "../../../src/paxos/terms/ballot.ts";
+import type { Batch } from "../../../src/paxos/terms/batch.ts";
+import { type Configuration, FOUNDING_EPOCH } from "../../../src/paxos/terms/configuration.ts";
+import type { Effect, Event, PledgeSend } from "../../../src/paxos/terms/effect.ts";
+import { type Address, type DiskId, type ReplicaId, type Slot, slot, UNASSIGNED } from "../../../src/paxos/terms/ids.ts";
+import type { Header, Message, PromiseEntry, PromiseReply } from "../../../src/paxos/terms/message.ts";
+import { applyRecord, copyDurable, type Durable, durableDecided, lastStored, type WalRecord } from "../../../src/paxos/terms/record.ts";
 import {
   checkActivation,
   checkAlarms,
@@ -31,19 +31,19 @@ import {
   type History,
   noteStart,
   readFloor,
-} from "../../../src/paxos/testing/invariants/cluster.js";
-import { isSameConfiguration, settledFault } from "../../../src/paxos/testing/invariants/configuration.js";
-import type { Operation } from "../../../src/tools/common/linearizability/operation.js";
-import type { Tally } from "../../engine/tally.js";
-import { type Observer, Violation } from "../../observer.js";
-import type { Policy } from "../../scenario/scenario.js";
-import { casesOfMessage, casesOfStep, changesBetween, isDecidedByTie } from "../cases.js";
-import { checkGone, checkGrant, checkIdentity, checkNomination, checkPong } from "./conduct.js";
-import { Hearing } from "./hearing.js";
-import { checkCopies, checkElected, checkVotesKept } from "./majority.js";
-import { checkRecovered, type DiskPast, hasGoneBack } from "./recovered.js";
-import { Timings } from "./timings.js";
-import { WrongDisks } from "./wrong-disks.js";
+} from "../../../src/paxos/testing/invariants/cluster.ts";
+import { isSameConfiguration, settledFault } from "../../../src/paxos/testing/invariants/configuration.ts";
+import type { Operation } from "../../../src/tools/common/linearizability/operation.ts";
+import type { Tally } from "../../engine/tally.ts";
+import { type Observer, Violation } from "../../observer.ts";
+import type { Policy } from "../../scenario/scenario.ts";
+import { casesOfMessage, casesOfStep, changesBetween, isDecidedByTie } from "../cases.ts";
+import { checkGone, checkGrant, checkIdentity, checkNomination, checkPong } from "./conduct.ts";
+import { Hearing } from "./hearing.ts";
+import { checkCopies, checkElected, checkVotesKept } from "./majority.ts";
+import { checkRecovered, type DiskPast, hasGoneBack } from "./recovered.ts";
+import { Timings } from "./timings.ts";
+import { WrongDisks } from "./wrong-disks.ts";
 
 /** The checker's record of a server's current life. */
 type Life = {

@@ -2,9 +2,9 @@
  * Checks that a restart finds everything that was synced (PROTOCOL §7.1, invariants 16 and 35). A damaged disk may have lost its newest
  * snapshot and its decided slot, but never a promise or an accepted value.
  */
-import { compareBallots, formatBallot } from "../../../src/paxos/terms/ballot.js";
-import { type Durable, durableDecided, highestHeld } from "../../../src/paxos/terms/record.js";
-import { Violation } from "../../observer.js";
+import { compareBallots, formatBallot } from "../../../src/paxos/terms/ballot.ts";
+import { type Durable, durableDecided, highestHeld } from "../../../src/paxos/terms/record.ts";
+import { Violation } from "../../observer.ts";
 
 /** The faults that a disk has suffered. */
 export type DiskPast = {

@@ -2,9 +2,9 @@
  * Checks that a refused message has no effect other than a notice (PROTOCOL §7.1, invariant 51). It detects a refusal by the replica's own
  * counters.
  */
-import type { ReplicaState } from "../../../src/paxos/replica.js";
-import type { Effect, Event } from "../../../src/paxos/terms/effect.js";
-import { type Observer, Violation } from "../../observer.js";
+import type { ReplicaState } from "../../../src/paxos/replica.ts";
+import type { Effect, Event } from "../../../src/paxos/terms/effect.ts";
+import { type Observer, Violation } from "../../observer.ts";
 
 /** Checks invariant 51 after each received message. */
 export class RefusalChecker implements Observer {

@@ -2,9 +2,9 @@
  * Measures how long one life of a server waits for its disk and its peers. A slow disk or link excuses some checks, and they must not take
  * the replica's word for it: a bug in its measurements would excuse itself.
  */
-import type { Effect, Event } from "../../../src/paxos/terms/effect.js";
-import type { ReplicaId } from "../../../src/paxos/terms/ids.js";
-import { MICROS_A_MILLI } from "../../engine/engine.js";
+import type { Effect, Event } from "../../../src/paxos/terms/effect.ts";
+import type { ReplicaId } from "../../../src/paxos/terms/ids.ts";
+import { MICROS_A_MILLI } from "../../engine/engine.ts";
 
 /** A server may remember a slow sync for this many more syncs. */
 const SYNCS_REMEMBERED = 64;

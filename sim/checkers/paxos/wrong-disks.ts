@@ -3,13 +3,13 @@
  * §7.1, invariants 41 to 43). It must never change a replica.
  */
 
-import type { ReplicaState } from "../../../src/paxos/replica.js";
-import type { Effect } from "../../../src/paxos/terms/effect.js";
-import type { ReplicaId, Slot } from "../../../src/paxos/terms/ids.js";
-import type { Operation } from "../../../src/tools/common/linearizability/operation.js";
-import type { Tally } from "../../engine/tally.js";
-import { Violation } from "../../observer.js";
-import type { DiskPast } from "./recovered.js";
+import type { ReplicaState } from "../../../src/paxos/replica.ts";
+import type { Effect } from "../../../src/paxos/terms/effect.ts";
+import type { ReplicaId, Slot } from "../../../src/paxos/terms/ids.ts";
+import type { Operation } from "../../../src/tools/common/linearizability/operation.ts";
+import type { Tally } from "../../engine/tally.ts";
+import { Violation } from "../../observer.ts";
+import type { DiskPast } from "./recovered.ts";
 
 /** Notices that only a damaged or restored disk may cause. */
 const ALARMS: readonly string[] = ["old-disk", "chain-differs", "log-differs"];

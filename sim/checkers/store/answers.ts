@@ -1,12 +1,12 @@
 /** Checks the whole of an answer against the reference model: every pair with its revisions, the order, the counts and previous values. */
-import { assert } from "../../../src/base/assert.js";
-import { equalBytes } from "../../../src/base/bytes.js";
-import type { Operation, OperationResult, Revision } from "../../../src/core/kv/model.js";
-import { encodeCommand } from "../../../src/core/kv/operations/command.js";
-import { holds, select } from "../../model/rules.js";
-import { type Exchange, Violation } from "../../observer.js";
-import { labelOf } from "../../workload/texts.js";
-import type { Replay } from "./replay.js";
+import { assert } from "../../../src/base/assert.ts";
+import { equalBytes } from "../../../src/base/bytes.ts";
+import type { Operation, OperationResult, Revision } from "../../../src/core/kv/model.ts";
+import { encodeCommand } from "../../../src/core/kv/operations/command.ts";
+import { holds, select } from "../../model/rules.ts";
+import { type Exchange, Violation } from "../../observer.ts";
+import { labelOf } from "../../workload/texts.ts";
+import type { Replay } from "./replay.ts";
 
 /**
  * A read must show the log's state at the revision that it names. So must a transaction that cannot write, which must not be in the log.

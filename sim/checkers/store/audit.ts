@@ -2,13 +2,13 @@
  * Each server's audit log agrees with the decided log (docs/reference/audit-log.md). No line names a change that did not happen. None is
  * omitted by a life that has applied it, unless that life caught up by a snapshot.
  */
-import { utf8Encode } from "../../../src/base/utf8.js";
-import type { Command } from "../../../src/core/kv/operations/command.js";
-import type { Reply } from "../../../src/core/kv/operations/reply.js";
-import type { Origin } from "../../model/model.js";
-import { inRange, nameOf, type Version } from "../../model/versions.js";
-import { Violation } from "../../observer.js";
-import type { Replay } from "./replay.js";
+import { utf8Encode } from "../../../src/base/utf8.ts";
+import type { Command } from "../../../src/core/kv/operations/command.ts";
+import type { Reply } from "../../../src/core/kv/operations/reply.ts";
+import type { Origin } from "../../model/model.ts";
+import { inRange, nameOf, type Version } from "../../model/versions.ts";
+import { Violation } from "../../observer.ts";
+import type { Replay } from "./replay.ts";
 
 type Line = Partial<Record<"user" | "target" | "role" | "op" | "key" | "range_end" | "result", string>> &
   Partial<Record<"revision" | "slot" | "deleted", number>>;

@@ -1,15 +1,15 @@
 /**
  * Checks that nothing is lost (invariant 22). After the healing, the answers and the state of every server of the core must match the log.
  */
-import { equalBytes } from "../../../src/base/bytes.js";
-import type { KvStore } from "../../../src/core/kv/kv-store.js";
-import { FIRST_KEY, OPEN_END, type Pair } from "../../../src/core/kv/model.js";
-import type { Operation } from "../../../src/tools/common/linearizability/operation.js";
-import type { Model } from "../../model/model.js";
-import { describeOperation } from "../../narrate/words.js";
-import { Violation } from "../../observer.js";
-import { labelOf } from "../../workload/texts.js";
-import type { Replay } from "./replay.js";
+import { equalBytes } from "../../../src/base/bytes.ts";
+import type { KvStore } from "../../../src/core/kv/kv-store.ts";
+import { FIRST_KEY, OPEN_END, type Pair } from "../../../src/core/kv/model.ts";
+import type { Operation } from "../../../src/tools/common/linearizability/operation.ts";
+import type { Model } from "../../model/model.ts";
+import { describeOperation } from "../../narrate/words.ts";
+import { Violation } from "../../observer.ts";
+import { labelOf } from "../../workload/texts.ts";
+import type { Replay } from "./replay.ts";
 
 /** The final `reads`, which must cover each of `keys` through each of `servers`. */
 export type Final = { readonly reads: readonly Operation[]; readonly keys: readonly string[]; readonly servers: readonly number[] };

@@ -2,10 +2,10 @@
  * Checks that servers at the same slot export the same bytes (invariant 21). The state hash is a sum, so it does not see an order that
  * depends on a server's past. etcd's hash does, and finds members that were made from such files corrupt. It must change nothing.
  */
-import { chainHash, type Hash64, hashBytes, ZERO_HASH } from "../../../src/base/hash64.js";
-import { exportStore } from "../../../src/core/etcd-file/export.js";
-import type { KvStore } from "../../../src/core/kv/kv-store.js";
-import { Violation } from "../../observer.js";
+import { chainHash, type Hash64, hashBytes, ZERO_HASH } from "../../../src/base/hash64.ts";
+import { exportStore } from "../../../src/core/etcd-file/export.ts";
+import type { KvStore } from "../../../src/core/kv/kv-store.ts";
+import { Violation } from "../../observer.ts";
 
 const FORMATS = { "etcd's": etcdFileOf, "Synod's": snapshotOf };
 

@@ -1,7 +1,7 @@
 /** The lease checker rejects early ends and overlapping locks, and accepts correct runs. */
 import { doesNotThrow, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { LeaseChecker } from "./leases.js";
+import { LeaseChecker } from "./leases.ts";
 
 test("a lease may end when its holder believes no more, and not before, whichever is heard of first", () => {
   const checker = new LeaseChecker();

@@ -2,8 +2,8 @@
  * Checks that no lease ends while its holder relies on it, and that two holders of a lock never overlap (invariant 27; PROTOCOL §5.3, rule
  * L5). It sees the holders and the replayed log, never a server.
  */
-import { seconds } from "../../narrate/words.js";
-import { Violation } from "../../observer.js";
+import { seconds } from "../../narrate/words.ts";
+import { Violation } from "../../observer.ts";
 
 /** Times in microseconds of true time. */
 type Belief = {

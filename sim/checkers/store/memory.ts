@@ -2,10 +2,10 @@
  * Checks the bytes that the stores of a server with tiny memory really hold against the bound of PROTOCOL §5.2, after every step. A state
  * that a snapshot has replaced counts while somebody reads it.
  */
-import type { KvStore } from "../../../src/core/kv/kv-store.js";
-import type { Effect, Event } from "../../../src/paxos/terms/effect.js";
-import type { Cluster } from "../../cluster/cluster.js";
-import { type Observer, Violation } from "../../observer.js";
+import type { KvStore } from "../../../src/core/kv/kv-store.ts";
+import type { Effect, Event } from "../../../src/paxos/terms/effect.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { type Observer, Violation } from "../../observer.ts";
 
 /** The first chunks of the tables. They are allowed twice, because the last batch may be the one that makes them. */
 const TABLE_BYTES = 64 * 1024;

@@ -1,7 +1,7 @@
 /** Tests the check of one history with answers written by hand. */
 import { throws } from "node:assert/strict";
 import { test } from "node:test";
-import { OneHistory } from "./one-history.js";
+import { OneHistory } from "./one-history.ts";
 
 const red = { key: "apple", value: "red", revision: 2 };
 const green = { key: "apple", value: "green", revision: 3 };

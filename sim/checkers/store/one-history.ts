@@ -2,7 +2,7 @@
  * All who are answered share one history. This check sees only puts and reads with their revisions, so it also holds across a second
  * store, a restore and a forced cluster, which the checkers of the log cannot follow.
  */
-import { Violation } from "../../observer.js";
+import { Violation } from "../../observer.ts";
 
 /** A put, as its answer or a later read tells of it. */
 export type Version = { readonly key: string; readonly value: string; readonly revision: number };

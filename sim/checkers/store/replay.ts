@@ -1,13 +1,13 @@
 /** Replays the decided log in the reference model, and reports the results by the labels that clients use. It never looks at a server. */
-import { assert } from "../../../src/base/assert.js";
-import { NOBODY } from "../../../src/core/kv/auth/model.js";
-import { SESSIONS_MAX } from "../../../src/core/kv/limits.js";
-import type { Operation, OperationResult } from "../../../src/core/kv/model.js";
-import { BatchCursor } from "../../../src/core/kv/operations/batch.js";
-import { type Command, decodeCommand, readSignature } from "../../../src/core/kv/operations/command.js";
-import type { Reply } from "../../../src/core/kv/operations/reply.js";
-import { Model, type Origin } from "../../model/model.js";
-import { labelOf } from "../../workload/texts.js";
+import { assert } from "../../../src/base/assert.ts";
+import { NOBODY } from "../../../src/core/kv/auth/model.ts";
+import { SESSIONS_MAX } from "../../../src/core/kv/limits.ts";
+import type { Operation, OperationResult } from "../../../src/core/kv/model.ts";
+import { BatchCursor } from "../../../src/core/kv/operations/batch.ts";
+import { type Command, decodeCommand, readSignature } from "../../../src/core/kv/operations/command.ts";
+import type { Reply } from "../../../src/core/kv/operations/reply.ts";
+import { Model, type Origin } from "../../model/model.ts";
+import { labelOf } from "../../workload/texts.ts";
 
 /** The prefix of keys that are locks. Their holders keep no history, so writes to them are not reported. */
 export const LOCK = "lock";

@@ -2,13 +2,13 @@
  * No answer, event or lock by an ended right or proof, and no refusal of one that holds (docs/reference/access.md). It judges by the
  * users of the decided log: a verdict must be right for some state between what the server had to know when it was asked, and the answer.
  */
-import type { Command } from "../../../src/core/kv/operations/command.js";
-import type { Reply } from "../../../src/core/kv/operations/reply.js";
-import { simPasswordHash } from "../../engine/crypto.js";
-import type { Origin } from "../../model/model.js";
-import type { User, Users } from "../../model/users.js";
-import { Violation } from "../../observer.js";
-import type { Replay } from "./replay.js";
+import type { Command } from "../../../src/core/kv/operations/command.ts";
+import type { Reply } from "../../../src/core/kv/operations/reply.ts";
+import { simPasswordHash } from "../../engine/crypto.ts";
+import type { Origin } from "../../model/model.ts";
+import type { User, Users } from "../../model/users.ts";
+import { Violation } from "../../observer.ts";
+import type { Replay } from "./replay.ts";
 
 /** A stored token ends with the slot of its login. Any other is signed. */
 const STORED_TOKEN = /^[\w-]{32}\.s?(\d+)$/;

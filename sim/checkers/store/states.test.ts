@@ -1,13 +1,13 @@
 /** The checks that compare a store with the log, and stores with each other, find each difference that is made on purpose. */
 import { equal, throws } from "node:assert/strict";
 import { test } from "node:test";
-import type { Command } from "../../../src/core/kv/operations/command.js";
-import { Store } from "../../../src/core/kv/store.js";
-import type { Engine } from "../../engine/engine.js";
-import { checkEnd } from "./durability.js";
-import { type Execution, Replay } from "./replay.js";
-import { StateChecker } from "./states.js";
-import { cas, payloadOf, put, register, remove } from "./testing/log.js";
+import type { Command } from "../../../src/core/kv/operations/command.ts";
+import { Store } from "../../../src/core/kv/store.ts";
+import type { Engine } from "../../engine/engine.ts";
+import { checkEnd } from "./durability.ts";
+import { type Execution, Replay } from "./replay.ts";
+import { StateChecker } from "./states.ts";
+import { cas, payloadOf, put, register, remove } from "./testing/log.ts";
 
 const SILENT = { onReply: (): void => {} };
 

@@ -2,15 +2,15 @@
  * Checks that equal slots mean equal states (invariant 21). It regularly compares the servers with each other and with the model, and also
  * compares the hashes of snapshots, and what the servers would export. It must change nothing.
  */
-import type { Hash64 } from "../../../src/base/hash64.js";
-import type { KvStore } from "../../../src/core/kv/kv-store.js";
-import type { Effect, Event } from "../../../src/paxos/terms/effect.js";
-import type { Engine } from "../../engine/engine.js";
-import { seconds } from "../../narrate/words.js";
-import { type Observer, Violation } from "../../observer.js";
-import { compareState } from "./durability.js";
-import { compareExports } from "./exports.js";
-import type { Replay } from "./replay.js";
+import type { Hash64 } from "../../../src/base/hash64.ts";
+import type { KvStore } from "../../../src/core/kv/kv-store.ts";
+import type { Effect, Event } from "../../../src/paxos/terms/effect.ts";
+import type { Engine } from "../../engine/engine.ts";
+import { seconds } from "../../narrate/words.ts";
+import { type Observer, Violation } from "../../observer.ts";
+import { compareState } from "./durability.ts";
+import { compareExports } from "./exports.ts";
+import type { Replay } from "./replay.ts";
 
 /** The parts of a cluster that this checker uses. */
 export interface Observed {

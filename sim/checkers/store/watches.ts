@@ -1,10 +1,10 @@
 /** Checks a watcher's events against the log: every change of its keys, once, in order, and in whole revisions (PROTOCOL §5.4). */
-import type { HistoryEvent } from "../../../src/core/kv/model.js";
-import { nameOf } from "../../model/versions.js";
-import { Violation } from "../../observer.js";
-import { labelOf } from "../../workload/texts.js";
-import { isEqual, show } from "./answers.js";
-import type { Change, Replay } from "./replay.js";
+import type { HistoryEvent } from "../../../src/core/kv/model.ts";
+import { nameOf } from "../../model/versions.ts";
+import { Violation } from "../../observer.ts";
+import { labelOf } from "../../workload/texts.ts";
+import { isEqual, show } from "./answers.ts";
+import type { Change, Replay } from "./replay.ts";
 
 /** A watcher's name, what it has asked for, and the first revision that it has not yet received. */
 export type WatchPosition = {

@@ -3,11 +3,11 @@
  */
 import { equal, throws } from "node:assert/strict";
 import { test } from "node:test";
-import type { Command } from "../../../src/core/kv/operations/command.js";
-import type { Input, Operation, Output } from "../../../src/tools/common/linearizability/operation.js";
-import type { Violation } from "../../observer.js";
-import { applyEffect, cas, type Entry, payloadOf, put, register, remove } from "./testing/log.js";
-import { WitnessChecker } from "./witness.js";
+import type { Command } from "../../../src/core/kv/operations/command.ts";
+import type { Input, Operation, Output } from "../../../src/tools/common/linearizability/operation.ts";
+import type { Violation } from "../../observer.ts";
+import { applyEffect, cas, type Entry, payloadOf, put, register, remove } from "./testing/log.ts";
+import { WitnessChecker } from "./witness.ts";
 
 /** A run, told step by step. */
 class Story {

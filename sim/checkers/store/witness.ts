@@ -6,16 +6,16 @@
  * - A write runs at most once, between request and answer, and never if it was reported as failed.
  */
 
-import { SESSIONS_MAX } from "../../../src/core/kv/limits.js";
-import type { Batch } from "../../../src/paxos/terms/batch.js";
-import type { Effect, Event } from "../../../src/paxos/terms/effect.js";
-import type { Input, Operation, Output } from "../../../src/tools/common/linearizability/operation.js";
-import { describeInput, describeOperation, seconds } from "../../narrate/words.js";
-import { type Exchange, type Observer, Violation } from "../../observer.js";
-import { THIS_LEVEL } from "../../scenario/scenario.js";
-import type { LevelAt } from "../levels.js";
-import { demandAnswer, describeExchange } from "./answers.js";
-import { type Execution, Replay } from "./replay.js";
+import { SESSIONS_MAX } from "../../../src/core/kv/limits.ts";
+import type { Batch } from "../../../src/paxos/terms/batch.ts";
+import type { Effect, Event } from "../../../src/paxos/terms/effect.ts";
+import type { Input, Operation, Output } from "../../../src/tools/common/linearizability/operation.ts";
+import { describeInput, describeOperation, seconds } from "../../narrate/words.ts";
+import { type Exchange, type Observer, Violation } from "../../observer.ts";
+import { THIS_LEVEL } from "../../scenario/scenario.ts";
+import type { LevelAt } from "../levels.ts";
+import { demandAnswer, describeExchange } from "./answers.ts";
+import { type Execution, Replay } from "./replay.ts";
 
 /** Deletes have no unique value, so they are matched by time and revision. */
 type Deletion = { readonly execution: Execution; claimed: boolean };

@@ -1,10 +1,10 @@
 /** The ways to move through a run: by steps, by jumps, and by the slider. */
 import type { JSX } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { countText } from "../../../console/parts/format.js";
-import { useShortcuts } from "../../../console/shell/shortcuts.js";
-import { describeTime } from "../../narrate/page-words.js";
-import { beginsNote, type Film } from "./film.js";
+import { countText } from "../../../console/parts/format.ts";
+import { useShortcuts } from "../../../console/shell/shortcuts.ts";
+import { describeTime } from "../../narrate/page-words.ts";
+import { beginsNote, type Film } from "./film.ts";
 
 /** The present step, as a position in the film's steps. */
 export type Cursor = { readonly film: Film; readonly position: number; readonly go: (position: number) => void };

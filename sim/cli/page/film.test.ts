@@ -1,8 +1,8 @@
 /** From the steps of a recording, written by hand, to scenes and their pictures. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Step } from "../../narrate/recording.js";
-import { type Film, filmOf, frameAt } from "./film.js";
+import type { Step } from "../../narrate/recording.ts";
+import { type Film, filmOf, frameAt } from "./film.ts";
 
 function film(steps: ReadonlyArray<Partial<Step>>, isStory = false): Film {
   const heading = { title: "", paragraphs: [], command: "", revision: "", isStory };

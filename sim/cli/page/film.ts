@@ -2,10 +2,10 @@
  * Turns a recording into what the console's diagram draws. Its axis counts steps, not time: the fields that end in `Us` hold positions in
  * `steps`. So a sync of microseconds is as easy to see as a timeout of seconds.
  */
-import type { Arrow, Diagram, Disk, Mark, Period } from "../../../console/views/cluster/trace/picture.js";
-import type { Scale } from "../../../console/views/cluster/trace/scale.js";
-import { describeTime } from "../../narrate/page-words.js";
-import type { Recording, Step } from "../../narrate/recording.js";
+import type { Arrow, Diagram, Disk, Mark, Period } from "../../../console/views/cluster/trace/picture.ts";
+import type { Scale } from "../../../console/views/cluster/trace/scale.ts";
+import { describeTime } from "../../narrate/page-words.ts";
+import type { Recording, Step } from "../../narrate/recording.ts";
 
 /** Positions in `steps`. */
 export type Span = { readonly from: number; readonly end: number };

@@ -1,15 +1,15 @@
 /** A recorded run, step by step: where the run is, the picture of the present scene, and its sentences. */
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { countText } from "../../../console/parts/format.js";
-import { ServerGlyph } from "../../../console/parts/server-glyph.js";
-import { Keys } from "../../../console/views/cluster/trace/legend.js";
-import { SpaceTime } from "../../../console/views/cluster/trace/space-time.js";
-import { describeOmission, describeTime, nameServer } from "../../narrate/page-words.js";
-import type { Recording } from "../../narrate/recording.js";
-import { type Cursor, Jumps, Stepper, Timeline } from "./controls.js";
-import { beginsNote, type Film, frameAt, sceneAt } from "./film.js";
-import { Glossary } from "./glossary.js";
+import { countText } from "../../../console/parts/format.ts";
+import { ServerGlyph } from "../../../console/parts/server-glyph.tsx";
+import { Keys } from "../../../console/views/cluster/trace/legend.tsx";
+import { SpaceTime } from "../../../console/views/cluster/trace/space-time.tsx";
+import { describeOmission, describeTime, nameServer } from "../../narrate/page-words.ts";
+import type { Recording } from "../../narrate/recording.ts";
+import { type Cursor, Jumps, Stepper, Timeline } from "./controls.tsx";
+import { beginsNote, type Film, frameAt, sceneAt } from "./film.ts";
+import { Glossary } from "./glossary.tsx";
 import "./page.css";
 
 const LEGEND = [

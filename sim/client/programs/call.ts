@@ -1,8 +1,8 @@
 /** Makes one call of the public API, and checks what all calls promise: its time, its signal and its error. */
-import { type RequestOptions, StoreError, type StoreErrorCode } from "../../../src/client/index.js";
-import type { Actor } from "../actor.js";
-import { PROMPT_MS } from "../weather.js";
-import { FOUNDING_MS } from "../world/operator.js";
+import { type RequestOptions, StoreError, type StoreErrorCode } from "../../../src/client/index.ts";
+import type { Actor } from "../actor.ts";
+import { PROMPT_MS } from "../weather.ts";
+import { FOUNDING_MS } from "../world/operator.ts";
 
 export type Call = {
   readonly name: string;

@@ -1,7 +1,7 @@
 /** Programs that fill the client's queues. They cost much, so few clients run one, and only once. */
-import { range } from "../../scenario/random.js";
-import type { Actor } from "../actor.js";
-import { codeOf, isUnserved } from "./call.js";
+import { range } from "../../scenario/random.ts";
+import type { Actor } from "../actor.ts";
+import { codeOf, isUnserved } from "./call.ts";
 
 /** Four turns of the 1,024 that a client sends at once. */
 const BURST = 3100;

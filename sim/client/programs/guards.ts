@@ -1,9 +1,9 @@
 /** A program that writes through the guarded view of a lock or a term, and goes on when that is gone. */
-import { DELETE, type Lock, type RequestOptions, type Store } from "../../../src/client/index.js";
-import { range } from "../../scenario/random.js";
-import type { Actor } from "../actor.js";
-import { keyOf } from "../world/history.js";
-import { call } from "./call.js";
+import { DELETE, type Lock, type RequestOptions, type Store } from "../../../src/client/index.ts";
+import { range } from "../../scenario/random.ts";
+import type { Actor } from "../actor.ts";
+import { keyOf } from "../world/history.ts";
+import { call } from "./call.ts";
 
 const KEY = "key";
 

@@ -1,11 +1,11 @@
 /** What a worker does with one job of the shared queue, and what it may rely on meanwhile. */
-import type { Job } from "../../../src/client/index.js";
-import { runtime } from "../../../src/client/runtime.js";
-import type { Actor } from "../actor.js";
-import type { Version } from "../world/history.js";
-import { leaseOf, RESULTS, type Try, VALUES } from "../world/jobs.js";
-import { describe } from "./call.js";
-import { write } from "./write.js";
+import type { Job } from "../../../src/client/index.ts";
+import { runtime } from "../../../src/client/runtime.ts";
+import type { Actor } from "../actor.ts";
+import type { Version } from "../world/history.ts";
+import { leaseOf, RESULTS, type Try, VALUES } from "../world/jobs.ts";
+import { describe } from "./call.ts";
+import { write } from "./write.ts";
 
 export const STOPS = "a worker that stops lets its handlers finish";
 export const ONE_WORKER = "a job has one worker at a time";

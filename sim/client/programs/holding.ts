@@ -1,11 +1,11 @@
 /** What a program does while it holds a lock, a term or a lease, and what it may rely on meanwhile. */
-import type { Held, HoldOptions, Lock } from "../../../src/client/index.js";
-import type { Actor } from "../actor.js";
-import { PROMPT_MS } from "../weather.js";
-import { keyOf, type Version } from "../world/history.js";
-import { describe } from "./call.js";
-import { write } from "./write.js";
-import { KEYS } from "./writers.js";
+import type { Held, HoldOptions, Lock } from "../../../src/client/index.ts";
+import type { Actor } from "../actor.ts";
+import { PROMPT_MS } from "../weather.ts";
+import { keyOf, type Version } from "../world/history.ts";
+import { describe } from "./call.ts";
+import { write } from "./write.ts";
+import { KEYS } from "./writers.ts";
 
 const WARNS = "a signal aborts before its lease can expire";
 

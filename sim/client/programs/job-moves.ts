@@ -1,7 +1,7 @@
 /** Judges, at the end of a run, each change that the store has made to a job of the shared queue. */
-import { type Move, type Place, RESULTS, TRIES } from "../world/jobs.js";
-import type { Stage } from "../world/stage.js";
-import { NEEDS_CLAIM, ONE_WORKER } from "./handler.js";
+import { type Move, type Place, RESULTS, TRIES } from "../world/jobs.ts";
+import type { Stage } from "../world/stage.ts";
+import { NEEDS_CLAIM, ONE_WORKER } from "./handler.ts";
 
 const KEPT = "no job is lost";
 

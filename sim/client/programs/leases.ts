@@ -1,10 +1,10 @@
 /** Programs whose keys go by themselves: `ttlSeconds`, `lease` and `announce`. */
-import type { Actor } from "../actor.js";
-import { PROMPT_MS } from "../weather.js";
-import type { Version } from "../world/history.js";
-import { call } from "./call.js";
-import { demandFreed, holdOptions, keep } from "./holding.js";
-import { write } from "./write.js";
+import type { Actor } from "../actor.ts";
+import { PROMPT_MS } from "../weather.ts";
+import type { Version } from "../world/history.ts";
+import { call } from "./call.ts";
+import { demandFreed, holdOptions, keep } from "./holding.ts";
+import { write } from "./write.ts";
 
 const TTL_MS = 3000;
 /** A tenth, rounded up to a second, and what the server adds: 500 ms, 2.5 %, and its check once a second. */

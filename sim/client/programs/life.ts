@@ -1,19 +1,19 @@
 /** The life of one client: which programs it runs side by side, and its end. */
-import { MICROS_A_MILLI } from "../../engine/engine.js";
-import type { Actor } from "../actor.js";
-import { PROMPT_MS } from "../weather.js";
-import { burst, slowReader } from "./floods.js";
-import { writeGuarded } from "./guards.js";
-import { announce, commitWithTtl, lease, putWithTtl } from "./leases.js";
-import { elect, judgeRenewal, leaders, lock, lockAndWork } from "./locks.js";
-import { workAlone } from "./lone-worker.js";
-import { live } from "./maps.js";
-import { countJobs, produce, tendFailed } from "./producers.js";
-import { takeFirst } from "./ranges.js";
-import { earlier, get, list, listAfter, status } from "./readers.js";
-import { judgeResumption, watch, watchNumbers } from "./watchers.js";
-import { workAWhile, workSteadily } from "./workers.js";
-import { overtake, put, putBadValue, putIf, remove, transact, update } from "./writers.js";
+import { MICROS_A_MILLI } from "../../engine/engine.ts";
+import type { Actor } from "../actor.ts";
+import { PROMPT_MS } from "../weather.ts";
+import { burst, slowReader } from "./floods.ts";
+import { writeGuarded } from "./guards.ts";
+import { announce, commitWithTtl, lease, putWithTtl } from "./leases.ts";
+import { elect, judgeRenewal, leaders, lock, lockAndWork } from "./locks.ts";
+import { workAlone } from "./lone-worker.ts";
+import { live } from "./maps.ts";
+import { countJobs, produce, tendFailed } from "./producers.ts";
+import { takeFirst } from "./ranges.ts";
+import { earlier, get, list, listAfter, status } from "./readers.ts";
+import { judgeResumption, watch, watchNumbers } from "./watchers.ts";
+import { workAWhile, workSteadily } from "./workers.ts";
+import { overtake, put, putBadValue, putIf, remove, transact, update } from "./writers.ts";
 
 /** A program draws each of its rounds from one list. */
 type Program = ReadonlyArray<(actor: Actor) => Promise<void>>;

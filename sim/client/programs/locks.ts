@@ -1,11 +1,11 @@
 /** Programs with locks and elections. All clients compete for one of each. */
-import type { ClientEvent, Lock } from "../../../src/client/index.js";
-import type { Actor } from "../actor.js";
-import { PROMPT_MS } from "../weather.js";
-import { call, codeOf, describe, isUnserved } from "./call.js";
-import { demandFreed, type Holding, holdOptions, mustBeKept, work } from "./holding.js";
-import { read } from "./readers.js";
-import { write } from "./write.js";
+import type { ClientEvent, Lock } from "../../../src/client/index.ts";
+import type { Actor } from "../actor.ts";
+import { PROMPT_MS } from "../weather.ts";
+import { call, codeOf, describe, isUnserved } from "./call.ts";
+import { demandFreed, type Holding, holdOptions, mustBeKept, work } from "./holding.ts";
+import { read } from "./readers.ts";
+import { write } from "./write.ts";
 
 const LOCK = "lock";
 const ELECTION = "election";

@@ -1,10 +1,10 @@
 /** A queue with one producer and one worker. Only there are the order and the times of jobs certain, while nothing is wrong. */
-import type { Job } from "../../../src/client/index.js";
-import { runtime } from "../../../src/client/runtime.js";
-import type { Actor } from "../actor.js";
-import { PROMPT_MS } from "../weather.js";
-import { call } from "./call.js";
-import { queueOf } from "./producers.js";
+import type { Job } from "../../../src/client/index.ts";
+import { runtime } from "../../../src/client/runtime.ts";
+import type { Actor } from "../actor.ts";
+import { PROMPT_MS } from "../weather.ts";
+import { call } from "./call.ts";
+import { queueOf } from "./producers.ts";
 
 const RETRY_MS = 300;
 

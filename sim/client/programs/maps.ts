@@ -1,9 +1,9 @@
 /** Programs with a live map. */
-import { type Change, json, type Live, type Store } from "../../../src/client/index.js";
-import type { Actor } from "../actor.js";
-import { PROMPT_MS } from "../weather.js";
-import { textOf } from "../world/history.js";
-import { call, codeOf } from "./call.js";
+import { type Change, json, type Live, type Store } from "../../../src/client/index.ts";
+import type { Actor } from "../actor.ts";
+import { PROMPT_MS } from "../weather.ts";
+import { textOf } from "../world/history.ts";
+import { call, codeOf } from "./call.ts";
 
 const SHOWS = "a live map shows the store at its revision";
 

@@ -1,11 +1,11 @@
 /** Programs that add jobs to the shared queue, and look after those that have failed. Each function makes one round. */
-import type { Queue } from "../../../src/client/index.js";
-import { runtime } from "../../../src/client/runtime.js";
-import { range } from "../../scenario/random.js";
-import type { Actor } from "../actor.js";
-import { QUEUE, STATES, VALUES } from "../world/jobs.js";
-import { call } from "./call.js";
-import { write } from "./write.js";
+import type { Queue } from "../../../src/client/index.ts";
+import { runtime } from "../../../src/client/runtime.ts";
+import { range } from "../../scenario/random.ts";
+import type { Actor } from "../actor.ts";
+import { QUEUE, STATES, VALUES } from "../world/jobs.ts";
+import { call } from "./call.ts";
+import { write } from "./write.ts";
 
 const SHOWS = "count and failed show the queue";
 

@@ -1,8 +1,8 @@
 /** Transactions that read the first keys of a range, and change that range. */
-import { range } from "../../scenario/random.js";
-import type { Actor } from "../actor.js";
-import { write } from "./write.js";
-import { isContention } from "./writers.js";
+import { range } from "../../scenario/random.ts";
+import type { Actor } from "../actor.ts";
+import { write } from "./write.ts";
+import { isContention } from "./writers.ts";
 
 const PREFIX = "range/";
 /** Few, so that keys come and go before, among and behind those that were read. */

@@ -1,11 +1,11 @@
 /** Programs that read. An answer must equal the store at some revision that its options allow. */
-import type { Pages, ReadOptions, StoreErrorCode } from "../../../src/client/index.js";
-import type { Actor } from "../actor.js";
-import type { ClientPromise } from "../promises.js";
-import { type Stored, textOf } from "../world/history.js";
-import { LISTED } from "../world/operator.js";
-import { type Call, call } from "./call.js";
-import { KEYS } from "./writers.js";
+import type { Pages, ReadOptions, StoreErrorCode } from "../../../src/client/index.ts";
+import type { Actor } from "../actor.ts";
+import type { ClientPromise } from "../promises.ts";
+import { type Stored, textOf } from "../world/history.ts";
+import { LISTED } from "../world/operator.ts";
+import { type Call, call } from "./call.ts";
+import { KEYS } from "./writers.ts";
 
 type Read = Pick<Call, "name" | "takes"> & {
   readonly promise?: ClientPromise;

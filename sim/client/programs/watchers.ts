@@ -1,9 +1,9 @@
 /** Programs that watch. */
-import { type Change, type ClientEvent, json, StoreError } from "../../../src/client/index.js";
-import type { Actor } from "../actor.js";
-import { textOf, type Version } from "../world/history.js";
-import { call, codeOf, describe, isUnserved } from "./call.js";
-import { KEYS } from "./writers.js";
+import { type Change, type ClientEvent, json, StoreError } from "../../../src/client/index.ts";
+import type { Actor } from "../actor.ts";
+import { textOf, type Version } from "../world/history.ts";
+import { call, codeOf, describe, isUnserved } from "./call.ts";
+import { KEYS } from "./writers.ts";
 
 const IN_ORDER = "a watch yields every change once and in order";
 const BEGINS = "a watch begins when you call it";

@@ -1,11 +1,11 @@
 /** Programs that take jobs from the shared queue. */
-import type { Job } from "../../../src/client/index.js";
-import type { Actor } from "../actor.js";
-import { AFTERMATH_MS } from "../weather.js";
-import { QUEUE, TRIES, VALUES } from "../world/jobs.js";
-import { call, codeOf, describe } from "./call.js";
-import { handle, STOPS } from "./handler.js";
-import { queueOf } from "./producers.js";
+import type { Job } from "../../../src/client/index.ts";
+import type { Actor } from "../actor.ts";
+import { AFTERMATH_MS } from "../weather.ts";
+import { QUEUE, TRIES, VALUES } from "../world/jobs.ts";
+import { call, codeOf, describe } from "./call.ts";
+import { handle, STOPS } from "./handler.ts";
+import { queueOf } from "./producers.ts";
 
 const PAUSE_MS = 500;
 

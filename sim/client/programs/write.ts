@@ -1,8 +1,8 @@
 /** Makes one write, and checks its fate. Each value is written by one call alone, so the history shows what became of that call. */
-import { StoreError } from "../../../src/client/index.js";
-import type { Actor } from "../actor.js";
-import type { Version } from "../world/history.js";
-import { type Call, call, type Result } from "./call.js";
+import { StoreError } from "../../../src/client/index.ts";
+import type { Actor } from "../actor.ts";
+import type { Version } from "../world/history.ts";
+import { type Call, call, type Result } from "./call.ts";
 
 /** Gives a new value. `onApplied` judges it at the end of the run, if it was ever stored. */
 export type Mint = (onApplied?: (version: Version) => void) => string;

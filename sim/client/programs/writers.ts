@@ -1,10 +1,10 @@
 /** Programs that write. Each function makes one round. */
-import { json, type StoreErrorCode } from "../../../src/client/index.js";
-import type { Actor } from "../actor.js";
-import { textOf } from "../world/history.js";
-import { LISTED } from "../world/operator.js";
-import { call } from "./call.js";
-import { write } from "./write.js";
+import { json, type StoreErrorCode } from "../../../src/client/index.ts";
+import type { Actor } from "../actor.ts";
+import { textOf } from "../world/history.ts";
+import { LISTED } from "../world/operator.ts";
+import { call } from "./call.ts";
+import { write } from "./write.ts";
 
 /** Few, so that writers meet. */
 export const KEYS = ["data/a", "data/b", "data/c"];

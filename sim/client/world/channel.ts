@@ -1,9 +1,9 @@
 /** What `connect` of src/grpc returns, on a simulated socket. */
-import type { Channel, ChannelEvents, ConnectOptions } from "../../../src/grpc/channel.js";
-import { CONNECT_TIMEOUT_MS_DEFAULT, REPLY_BYTES_MAX_DEFAULT, STREAM_QUEUE_BYTES_MAX_DEFAULT, TOO_SLOW } from "../../../src/grpc/client.js";
-import { ClientConnection } from "../../../src/grpc/client-connection.js";
-import type { Side } from "./process.js";
-import type { Socket } from "./socket.js";
+import type { Channel, ChannelEvents, ConnectOptions } from "../../../src/grpc/channel.ts";
+import { CONNECT_TIMEOUT_MS_DEFAULT, REPLY_BYTES_MAX_DEFAULT, STREAM_QUEUE_BYTES_MAX_DEFAULT, TOO_SLOW } from "../../../src/grpc/client.ts";
+import { ClientConnection } from "../../../src/grpc/client-connection.ts";
+import type { Side } from "./process.ts";
+import type { Socket } from "./socket.ts";
 
 export function channelOver(socket: Socket, side: Side, options: ConnectOptions, events: ChannelEvents): Channel {
   const { messageBytesMax = REPLY_BYTES_MAX_DEFAULT, streamQueueBytesMax = STREAM_QUEUE_BYTES_MAX_DEFAULT } = options;

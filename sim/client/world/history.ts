@@ -2,15 +2,15 @@
  * What the store has held, and when: the truth by which the client is judged. It is copied from the servers' state machines, which the
  * other seeds check, so it also follows a restore. It must never ask a client.
  */
-import { present } from "../../../src/base/assert.js";
-import type { Entry } from "../../../src/client/index.js";
-import { NOBODY } from "../../../src/core/kv/auth/model.js";
-import type { KvStore } from "../../../src/core/kv/kv-store.js";
-import { FIRST_KEY, type Pair } from "../../../src/core/kv/model.js";
-import { BatchCursor } from "../../../src/core/kv/operations/batch.js";
-import { decodeCommand, readSignature } from "../../../src/core/kv/operations/command.js";
-import type { Cluster } from "../../cluster/cluster.js";
-import { MICROS_A_MILLI } from "../../engine/engine.js";
+import { present } from "../../../src/base/assert.ts";
+import type { Entry } from "../../../src/client/index.ts";
+import { NOBODY } from "../../../src/core/kv/auth/model.ts";
+import type { KvStore } from "../../../src/core/kv/kv-store.ts";
+import { FIRST_KEY, type Pair } from "../../../src/core/kv/model.ts";
+import { BatchCursor } from "../../../src/core/kv/operations/batch.ts";
+import { decodeCommand, readSignature } from "../../../src/core/kv/operations/command.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { MICROS_A_MILLI } from "../../engine/engine.ts";
 
 /** The namespace of all programs. Keys are named without it. */
 export const ROOT = "/";

@@ -1,5 +1,5 @@
 /** The queue that all clients share: where the store has had each job, and what the programs have done with it. */
-import type { History, Stored } from "./history.js";
+import type { History, Stored } from "./history.ts";
 
 export const QUEUE = "jobs";
 /** That of all workers. Few, so that troubles use them up. */

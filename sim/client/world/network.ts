@@ -1,16 +1,16 @@
 /** The connections of clients to the servers and to the proxy, with the production HTTP/2 code at both ends. */
-import { nextInt, type Prng } from "../../../src/base/prng.js";
-import { PREFACE } from "../../../src/grpc/http2/frames.js";
-import { DEFAULT_LIMITS } from "../../../src/grpc/limits.js";
-import { ServerConnection } from "../../../src/grpc/server-connection.js";
-import type { GrpcServices } from "../../../src/grpc/terms/service.js";
-import { PLAIN_CALLER } from "../../api/client.js";
-import type { Cluster } from "../../cluster/cluster.js";
-import { MICROS_A_MILLI } from "../../engine/engine.js";
-import { isAmong, type Plan, SERVERS, type Trouble } from "../plan.js";
-import { Side } from "./process.js";
-import { Balancer, relayTo } from "./proxy.js";
-import { Socket } from "./socket.js";
+import { nextInt, type Prng } from "../../../src/base/prng.ts";
+import { PREFACE } from "../../../src/grpc/http2/frames.ts";
+import { DEFAULT_LIMITS } from "../../../src/grpc/limits.ts";
+import { ServerConnection } from "../../../src/grpc/server-connection.ts";
+import type { GrpcServices } from "../../../src/grpc/terms/service.ts";
+import { PLAIN_CALLER } from "../../api/client.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { MICROS_A_MILLI } from "../../engine/engine.ts";
+import { isAmong, type Plan, SERVERS, type Trouble } from "../plan.ts";
+import { Side } from "./process.ts";
+import { Balancer, relayTo } from "./proxy.ts";
+import { Socket } from "./socket.ts";
 
 /** That of the first server. The proxy has the one after the last server's. */
 export const FIRST_PORT = 8000;

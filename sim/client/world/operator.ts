@@ -1,17 +1,17 @@
 /** The operator of a client's seed: founds and fills the store, and causes the troubles that are not the servers' faults. */
-import { Auth, KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { KeyValueStore } from "../../../src/api/gen/keyvaluestore_pb.js";
-import { nextChance, nextInt } from "../../../src/base/prng.js";
-import { utf8Encode } from "../../../src/base/utf8.js";
-import { prefixEnd } from "../../../src/core/kv/model.js";
-import { simPasswordHash } from "../../engine/crypto.js";
-import { found } from "../../operator/runbooks.js";
-import { pick, range } from "../../scenario/random.js";
-import { SERVERS, type Trouble } from "../plan.js";
-import { ROOT } from "./history.js";
-import { hits } from "./network.js";
-import type { Side } from "./process.js";
-import { SESSIONS_MAX, type Stage } from "./stage.js";
+import { Auth, KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { KeyValueStore } from "../../../src/api/gen/keyvaluestore_pb.ts";
+import { nextChance, nextInt } from "../../../src/base/prng.ts";
+import { utf8Encode } from "../../../src/base/utf8.ts";
+import { prefixEnd } from "../../../src/core/kv/model.ts";
+import { simPasswordHash } from "../../engine/crypto.ts";
+import { found } from "../../operator/runbooks.ts";
+import { pick, range } from "../../scenario/random.ts";
+import { SERVERS, type Trouble } from "../plan.ts";
+import { ROOT } from "./history.ts";
+import { hits } from "./network.ts";
+import type { Side } from "./process.ts";
+import { SESSIONS_MAX, type Stage } from "./stage.ts";
 
 /** That of root, and of the user "app", who may use only the keys under ROOT. */
 export const PASSWORD = "sesame";

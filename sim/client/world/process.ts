@@ -1,11 +1,11 @@
 /** The process of one client. Each of its events makes its runtime the current one, so two processes must share no promise or signal. */
-import { nextU32, type Prng } from "../../../src/base/prng.js";
-import { type Runtime, type Timer, useRuntime } from "../../../src/client/runtime.js";
-import type { Clock } from "../../../src/core/ports/clock.js";
-import type { Cluster } from "../../cluster/cluster.js";
-import { MachineClock } from "../../cluster/machine-clock.js";
-import { MICROS_A_MILLI } from "../../engine/engine.js";
-import { Host } from "../../engine/host.js";
+import { nextU32, type Prng } from "../../../src/base/prng.ts";
+import { type Runtime, type Timer, useRuntime } from "../../../src/client/runtime.ts";
+import type { Clock } from "../../../src/core/ports/clock.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { MachineClock } from "../../cluster/machine-clock.ts";
+import { MICROS_A_MILLI } from "../../engine/engine.ts";
+import { Host } from "../../engine/host.ts";
 
 const CLOCK_RATE_MAX = 1.01;
 

@@ -1,13 +1,13 @@
 /** A proxy in HTTP mode, which chooses a server for each call. It can also make the servers look like etcd. */
-import { Auth, KV, Lease, Maintenance, Cluster as Members, Watch } from "../../../src/client/wire/etcd.js";
-import { Sessions } from "../../../src/client/wire/sessions.js";
-import type { Metadata } from "../../../src/grpc/terms/metadata.js";
-import type { GrpcServices, ServerStream } from "../../../src/grpc/terms/service.js";
-import { GRPC_STATUS } from "../../../src/grpc/terms/status.js";
-import type { ClientPort } from "../../api/port.js";
-import type { Cluster } from "../../cluster/cluster.js";
-import { MICROS_A_MILLI } from "../../engine/engine.js";
-import { isAmong, type Plan } from "../plan.js";
+import { Auth, KV, Lease, Maintenance, Cluster as Members, Watch } from "../../../src/client/wire/etcd.ts";
+import { Sessions } from "../../../src/client/wire/sessions.ts";
+import type { Metadata } from "../../../src/grpc/terms/metadata.ts";
+import type { GrpcServices, ServerStream } from "../../../src/grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../../src/grpc/terms/status.ts";
+import type { ClientPort } from "../../api/port.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import { MICROS_A_MILLI } from "../../engine/engine.ts";
+import { isAmong, type Plan } from "../plan.ts";
 
 /** Health checks take a server out after this time. Its open calls stay there. */
 const MARKED_DOWN_MS = 2000;

@@ -1,8 +1,8 @@
 /** One end of a TCP connection, beneath a production HTTP/2 session. Bytes arrive in order, or not at all. */
-import type { Timer } from "../../../src/client/runtime.js";
-import type { SessionPort } from "../../../src/grpc/http2/session.js";
-import type { LinkEvents } from "../../../src/grpc/http2/socket-link.js";
-import type { Side } from "./process.js";
+import type { Timer } from "../../../src/client/runtime.ts";
+import type { SessionPort } from "../../../src/grpc/http2/session.ts";
+import type { LinkEvents } from "../../../src/grpc/http2/socket-link.ts";
+import type { Side } from "./process.ts";
 
 export class Socket implements SessionPort {
   peer: Socket | undefined;

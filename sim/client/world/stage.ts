@@ -1,21 +1,21 @@
 /** All that the clients of one seed share: the cluster and its operator, the truth, and the verdicts. Times are milliseconds of true time. */
-import { type Prng, seedPrng, splitPrng } from "../../../src/base/prng.js";
-import { TraceHash } from "../../checkers/trace-hash.js";
-import { Cluster } from "../../cluster/cluster.js";
-import { Nemesis } from "../../cluster/nemesis.js";
-import { Engine, MICROS_A_MILLI } from "../../engine/engine.js";
-import { Tally } from "../../engine/tally.js";
-import type { Observer } from "../../observer.js";
-import { Site } from "../../operator/site.js";
-import type { Fault } from "../../scenario/faults.js";
-import { only } from "../../scenario/policies.js";
-import { range } from "../../scenario/random.js";
-import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "../../shrink/simpler.js";
-import { drawPlan, isAmong, type Plan, RUNBOOKS, SERVERS, type Trouble } from "../plan.js";
-import type { ClientPromise } from "../promises.js";
-import { History } from "./history.js";
-import { Jobs } from "./jobs.js";
-import { Network } from "./network.js";
+import { type Prng, seedPrng, splitPrng } from "../../../src/base/prng.ts";
+import { TraceHash } from "../../checkers/trace-hash.ts";
+import { Cluster } from "../../cluster/cluster.ts";
+import { Nemesis } from "../../cluster/nemesis.ts";
+import { Engine, MICROS_A_MILLI } from "../../engine/engine.ts";
+import { Tally } from "../../engine/tally.ts";
+import type { Observer } from "../../observer.ts";
+import { Site } from "../../operator/site.ts";
+import type { Fault } from "../../scenario/faults.ts";
+import { only } from "../../scenario/policies.ts";
+import { range } from "../../scenario/random.ts";
+import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "../../shrink/simpler.ts";
+import { drawPlan, isAmong, type Plan, RUNBOOKS, SERVERS, type Trouble } from "../plan.ts";
+import type { ClientPromise } from "../promises.ts";
+import { History } from "./history.ts";
+import { Jobs } from "./jobs.ts";
+import { Network } from "./network.ts";
 
 /** Few, so that the trouble `evict` needs few calls. */
 export const SESSIONS_MAX = 40;

@@ -3,12 +3,12 @@
  * must give back. One scripted life uses every part of the storage.
  */
 import assert from "node:assert/strict";
-import { hashBytes } from "../../../src/base/hash64.js";
-import { nextChance, nextInt, type Prng, seedPrng, splitPrng } from "../../../src/base/prng.js";
-import type { Clock } from "../../../src/core/ports/clock.js";
-import type { FileSystem } from "../../../src/core/ports/file.js";
-import { openStorage, type Storage } from "../../../src/core/storage/storage.js";
-import { StorageFailure } from "../../../src/core/storage/storage-failure.js";
+import { hashBytes } from "../../../src/base/hash64.ts";
+import { nextChance, nextInt, type Prng, seedPrng, splitPrng } from "../../../src/base/prng.ts";
+import type { Clock } from "../../../src/core/ports/clock.ts";
+import type { FileSystem } from "../../../src/core/ports/file.ts";
+import { openStorage, type Storage } from "../../../src/core/storage/storage.ts";
+import { StorageFailure } from "../../../src/core/storage/storage-failure.ts";
 import {
   accept,
   checkSnapshot,
@@ -24,19 +24,19 @@ import {
   takeSnapshot,
   textOf,
   trimTo,
-} from "../../../src/core/storage/testing/storage-world.js";
-import { ballot } from "../../../src/paxos/terms/ballot.js";
-import { commandsBatch } from "../../../src/paxos/terms/batch.js";
-import { slot } from "../../../src/paxos/terms/ids.js";
-import type { SnapshotMeta } from "../../../src/paxos/terms/message.js";
-import type { WalRecord } from "../../../src/paxos/terms/record.js";
-import { MachineClock } from "../../cluster/machine-clock.js";
-import { Engine } from "../../engine/engine.js";
-import { type CrashPlan, Host } from "../../engine/host.js";
-import { Tally } from "../../engine/tally.js";
-import { drain } from "../../testing/drain.js";
-import { SimDisk, type SimDiskOptions } from "../sim-disk.js";
-import { SimFileSystem } from "../sim-file-system.js";
+} from "../../../src/core/storage/testing/storage-world.ts";
+import { ballot } from "../../../src/paxos/terms/ballot.ts";
+import { commandsBatch } from "../../../src/paxos/terms/batch.ts";
+import { slot } from "../../../src/paxos/terms/ids.ts";
+import type { SnapshotMeta } from "../../../src/paxos/terms/message.ts";
+import type { WalRecord } from "../../../src/paxos/terms/record.ts";
+import { MachineClock } from "../../cluster/machine-clock.ts";
+import { Engine } from "../../engine/engine.ts";
+import { type CrashPlan, Host } from "../../engine/host.ts";
+import { Tally } from "../../engine/tally.ts";
+import { drain } from "../../testing/drain.ts";
+import { SimDisk, type SimDiskOptions } from "../sim-disk.ts";
+import { SimFileSystem } from "../sim-file-system.ts";
 
 const FOREVER_MICROS = 3_600_000_000;
 

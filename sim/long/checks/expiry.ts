@@ -1,13 +1,13 @@
 /** Abandoned sessions, tokens and leases last as long as the manual says, and then end. The coordinator's state is judged. */
-import { formatDuration } from "../../../src/base/quantities.js";
-import type { KvStore } from "../../../src/core/kv/kv-store.js";
-import { leaseId, sessionId } from "../../../src/core/kv/model.js";
-import { SESSION_EXPIRY_SLOTS_MIN, SESSION_IDLE_MS } from "../../../src/core/server/upkeep/housekeeping.js";
-import { type Creation, ELECTION_MS, type Grant, type Load } from "../load.js";
-import { BEAT_MS, TICK_MS } from "../plan.js";
-import type { Member, Stage } from "../stage.js";
-import type { Timeline } from "../timeline.js";
-import { LATE_FACTOR } from "./names.js";
+import { formatDuration } from "../../../src/base/quantities.ts";
+import type { KvStore } from "../../../src/core/kv/kv-store.ts";
+import { leaseId, sessionId } from "../../../src/core/kv/model.ts";
+import { SESSION_EXPIRY_SLOTS_MIN, SESSION_IDLE_MS } from "../../../src/core/server/upkeep/housekeeping.ts";
+import { type Creation, ELECTION_MS, type Grant, type Load } from "../load.ts";
+import { BEAT_MS, TICK_MS } from "../plan.ts";
+import type { Member, Stage } from "../stage.ts";
+import type { Timeline } from "../timeline.ts";
+import { LATE_FACTOR } from "./names.ts";
 
 /** docs/reference/access.md allows a token 40 % more, after the tenth in which its use is reported. */
 const TOKEN_LATE_FACTOR = 1.5;

@@ -2,20 +2,20 @@
  * Nothing of a server grows for ever: neither its disk, nor any map, set or array that can be reached from it or its services. A new
  * collection needs no registration unless it is large. What only a closure or a WeakMap holds is not found.
  */
-import { present } from "../../../src/base/assert.js";
-import { formatBytes } from "../../../src/base/quantities.js";
-import { TOKENS_A_USER_MAX, TOKENS_MAX } from "../../../src/core/kv/auth/model.js";
-import { SESSION_OUTSTANDING_MAX } from "../../../src/core/kv/limits.js";
-import { HAPPENINGS_MAX } from "../../../src/core/server/recording/happenings.js";
-import { BLOCK_BYTES } from "../../../src/core/storage/limits.js";
-import { DIRECTORY } from "../../cluster/machine.js";
-import { SimDisk } from "../../disk/sim-disk.js";
-import { SimFileSystem } from "../../disk/sim-file-system.js";
-import { Engine } from "../../engine/engine.js";
-import { Host } from "../../engine/host.js";
-import { Link } from "../../network/link.js";
-import { SimNetwork } from "../../network/sim-network.js";
-import type { Member, Stage } from "../stage.js";
+import { present } from "../../../src/base/assert.ts";
+import { formatBytes } from "../../../src/base/quantities.ts";
+import { TOKENS_A_USER_MAX, TOKENS_MAX } from "../../../src/core/kv/auth/model.ts";
+import { SESSION_OUTSTANDING_MAX } from "../../../src/core/kv/limits.ts";
+import { HAPPENINGS_MAX } from "../../../src/core/server/recording/happenings.ts";
+import { BLOCK_BYTES } from "../../../src/core/storage/limits.ts";
+import { DIRECTORY } from "../../cluster/machine.ts";
+import { SimDisk } from "../../disk/sim-disk.ts";
+import { SimFileSystem } from "../../disk/sim-file-system.ts";
+import { Engine } from "../../engine/engine.ts";
+import { Host } from "../../engine/host.ts";
+import { Link } from "../../network/link.ts";
+import { SimNetwork } from "../../network/sim-network.ts";
+import type { Member, Stage } from "../stage.ts";
 
 /** The walk ends where the simulated world begins. */
 const WORLD = [Engine, Host, SimDisk, SimFileSystem, SimNetwork, Link];

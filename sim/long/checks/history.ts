@@ -1,10 +1,10 @@
 /** Holds the length of the history to the retention (docs/reference/limits.md#history). */
-import { formatDuration } from "../../../src/base/quantities.js";
-import { REVISIONS_INTERVAL_MS } from "../../../src/core/server/upkeep/retention.js";
-import { revisionsKept, TICK_MS } from "../plan.js";
-import type { Member, Stage } from "../stage.js";
-import type { Timeline } from "../timeline.js";
-import { LATE_FACTOR } from "./names.js";
+import { formatDuration } from "../../../src/base/quantities.ts";
+import { REVISIONS_INTERVAL_MS } from "../../../src/core/server/upkeep/retention.ts";
+import { revisionsKept, TICK_MS } from "../plan.ts";
+import type { Member, Stage } from "../stage.ts";
+import type { Timeline } from "../timeline.ts";
+import { LATE_FACTOR } from "./names.ts";
 
 /** Call it at the moment of each compaction. `oldest` is the oldest revision that can still be read. */
 export function demandEnoughHistory(stage: Stage, revisions: Timeline, oldest: number): void {

@@ -1,21 +1,21 @@
 /** Asks a server for every time and age that its API reports, and compares them with true time. */
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { Admin } from "../../../src/api/gen/admin_pb.js";
-import { Clients } from "../../../src/api/gen/clients_pb.js";
-import { Lease } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { Keyspace } from "../../../src/api/gen/keyspace_pb.js";
-import { Recording } from "../../../src/api/gen/recording_pb.js";
-import { nextInt, type Prng } from "../../../src/base/prng.js";
-import { MICROS_A_MILLI, MILLIS_A_SECOND } from "../../../src/base/time.js";
-import { PIECE_MS } from "../../../src/core/server/meters/piece-ring.js";
-import type { Method } from "../../api/client.js";
-import { Violation } from "../../observer.js";
-import { pick } from "../../scenario/random.js";
-import { ELECTION_MS, type Grant, KEYS, type Load } from "../load.js";
-import { BEAT_MS, DAY, HOUR, MINUTE, TICK_MS } from "../plan.js";
-import type { Member, Stage } from "../stage.js";
-import type { Timeline } from "../timeline.js";
-import { endOf } from "./expiry.js";
+import { Admin } from "../../../src/api/gen/admin_pb.ts";
+import { Clients } from "../../../src/api/gen/clients_pb.ts";
+import { Lease } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { Keyspace } from "../../../src/api/gen/keyspace_pb.ts";
+import { Recording } from "../../../src/api/gen/recording_pb.ts";
+import { nextInt, type Prng } from "../../../src/base/prng.ts";
+import { MICROS_A_MILLI, MILLIS_A_SECOND } from "../../../src/base/time.ts";
+import { PIECE_MS } from "../../../src/core/server/meters/piece-ring.ts";
+import type { Method } from "../../api/client.ts";
+import { Violation } from "../../observer.ts";
+import { pick } from "../../scenario/random.ts";
+import { ELECTION_MS, type Grant, KEYS, type Load } from "../load.ts";
+import { BEAT_MS, DAY, HOUR, MINUTE, TICK_MS } from "../plan.ts";
+import type { Member, Stage } from "../stage.ts";
+import type { Timeline } from "../timeline.ts";
+import { endOf } from "./expiry.ts";
 
 /** Covers the way of a call, and rounding. */
 const NEAR_MS = 1000;

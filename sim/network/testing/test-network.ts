@@ -2,16 +2,16 @@
  * A simulated network with servers that only say Hello and note what they hear, for tests of the network: real engine, real hosts, real
  * messages. It knows nothing of the protocol.
  */
-import { present } from "../../../src/base/assert.js";
-import { seedPrng, splitPrng } from "../../../src/base/prng.js";
-import type { PeerNetwork } from "../../../src/core/ports/peer-network.js";
-import { type Address, address, clusterId, diskId, replicaId, slot } from "../../../src/paxos/terms/ids.js";
-import { EMPTY_BEGINNING, type Header, type Hello, type Message, PEER_VERSION, type Ping } from "../../../src/paxos/terms/message.js";
-import { Engine } from "../../engine/engine.js";
-import { type CrashPlan, Host } from "../../engine/host.js";
-import { Tally } from "../../engine/tally.js";
-import type { NetworkFault } from "../../scenario/faults.js";
-import { SimNetwork, type SimNetworkOptions } from "../sim-network.js";
+import { present } from "../../../src/base/assert.ts";
+import { seedPrng, splitPrng } from "../../../src/base/prng.ts";
+import type { PeerNetwork } from "../../../src/core/ports/peer-network.ts";
+import { type Address, address, clusterId, diskId, replicaId, slot } from "../../../src/paxos/terms/ids.ts";
+import { EMPTY_BEGINNING, type Header, type Hello, type Message, PEER_VERSION, type Ping } from "../../../src/paxos/terms/message.ts";
+import { Engine } from "../../engine/engine.ts";
+import { type CrashPlan, Host } from "../../engine/host.ts";
+import { Tally } from "../../engine/tally.ts";
+import type { NetworkFault } from "../../scenario/faults.ts";
+import { SimNetwork, type SimNetworkOptions } from "../sim-network.ts";
 
 /** The header of every test message. */
 export const HEADER: Header = { clusterId: clusterId(7n), lineage: { number: 1, random: 9n }, from: replicaId(1), epoch: 1 };

@@ -1,8 +1,8 @@
 /** The header of etcd's responses: the answering cluster and member, and the revision. */
 
-import { FIELD_BYTES_MAX, FieldWriter } from "../../base/field-writer.js";
-import type { Server } from "../../core/server/server.js";
-import type { ClusterId, ReplicaId } from "../../paxos/terms/ids.js";
+import { FIELD_BYTES_MAX, FieldWriter } from "../../base/field-writer.ts";
+import type { Server } from "../../core/server/server.ts";
+import type { ClusterId, ReplicaId } from "../../paxos/terms/ids.ts";
 
 /** The fields of a ResponseHeader. */
 export type Header = {

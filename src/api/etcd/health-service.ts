@@ -3,21 +3,21 @@
  * With one it reports whether requests can be answered now, for load balancers. A missing quorum must never cause a restart.
  */
 
-import type { Server } from "../../core/server/server.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
+import type { Server } from "../../core/server/server.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
 import {
   Health,
   HealthCheckRequestSchema,
   HealthCheckResponseSchema,
   HealthCheckResponse_ServingStatus as Status,
-} from "../gen/etcd/health_pb.js";
-import type { RawStreamHandler } from "../rpc/calls.js";
-import { SERVICE_NAMES } from "../rpc/catalog.js";
-import { type CallOptions, serverStream } from "../rpc/handlers.js";
-import { decode, encode } from "../rpc/messages.js";
-import { cold, type Rpc, streaming } from "../rpc/rpc.js";
-import { Refusal } from "../rpc/terms/etcd-errors.js";
-import { every } from "../rpc/terms/timers.js";
+} from "../gen/etcd/health_pb.ts";
+import type { RawStreamHandler } from "../rpc/calls.ts";
+import { SERVICE_NAMES } from "../rpc/catalog.ts";
+import { type CallOptions, serverStream } from "../rpc/handlers.ts";
+import { decode, encode } from "../rpc/messages.ts";
+import { cold, type Rpc, streaming } from "../rpc/rpc.ts";
+import { Refusal } from "../rpc/terms/etcd-errors.ts";
+import { every } from "../rpc/terms/timers.ts";
 
 /** How often the status is checked for Watch calls. Milliseconds. */
 const CHECK_INTERVAL_MS = 250;

@@ -1,11 +1,11 @@
 /** A read whose first slice has to wait for other long work, while the store is written and compacted. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Store } from "../../core/kv/store.js";
-import { bytes, put, run } from "../../core/kv/testing/kit.js";
-import { turnsOf } from "../rpc/turns.js";
-import { LocalClient, type LocalOptions } from "./local-client.js";
-import { LockQueue } from "./lock/lock-queue.js";
+import { Store } from "../../core/kv/store.ts";
+import { bytes, put, run } from "../../core/kv/testing/kit.ts";
+import { turnsOf } from "../rpc/turns.ts";
+import { LocalClient, type LocalOptions } from "./local-client.ts";
+import { LockQueue } from "./lock/lock-queue.ts";
 
 /** `read` begins behind other work. Then the holder of the election `e` proclaims, and its earlier version is compacted and freed. */
 function overtaken<T>(read: (client: LocalClient) => Promise<T>): Promise<T> {

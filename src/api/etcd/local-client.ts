@@ -4,28 +4,28 @@
  */
 
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { SHORT_SLICE_UNITS } from "../../base/slices.js";
-import { MICROS_A_MILLI } from "../../base/time.js";
-import type { Keys } from "../../core/kv/auth/rights.js";
-import type { Found, HistoryEvent, RangeRequest, RangeResult } from "../../core/kv/model.js";
-import type { Command } from "../../core/kv/operations/command.js";
-import type { Reply } from "../../core/kv/operations/reply.js";
-import type { WriteWaiter } from "../../core/server/requests/write.js";
-import type { Server } from "../../core/server/server.js";
-import { StoreError } from "../../core/server/terms/store-error.js";
-import type { Interest } from "../../core/server/watch/interest.js";
-import type { WatchClient, Watcher } from "../../core/server/watch/watcher.js";
-import type { Caller } from "../../grpc/terms/caller.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { type Call, REQUEST_MS_MAX } from "../rpc/calls.js";
-import type { CallOptions } from "../rpc/handlers.js";
-import { checkLapse } from "../rpc/lapse.js";
-import type { LongAnswer } from "../rpc/long/long-answer.js";
-import { type ColdOptions, cold, type Rpc } from "../rpc/rpc.js";
-import { ofKvError, ofStoreError, Refusal, stopped } from "../rpc/terms/etcd-errors.js";
-import type { Failure } from "../rpc/terms/failure.js";
-import { turnsOf } from "../rpc/turns.js";
-import type { Right, Who } from "../rpc/who.js";
+import { SHORT_SLICE_UNITS } from "../../base/slices.ts";
+import { MICROS_A_MILLI } from "../../base/time.ts";
+import type { Keys } from "../../core/kv/auth/rights.ts";
+import type { Found, HistoryEvent, RangeRequest, RangeResult } from "../../core/kv/model.ts";
+import type { Command } from "../../core/kv/operations/command.ts";
+import type { Reply } from "../../core/kv/operations/reply.ts";
+import type { WriteWaiter } from "../../core/server/requests/write.ts";
+import type { Server } from "../../core/server/server.ts";
+import { StoreError } from "../../core/server/terms/store-error.ts";
+import type { Interest } from "../../core/server/watch/interest.ts";
+import type { WatchClient, Watcher } from "../../core/server/watch/watcher.ts";
+import type { Caller } from "../../grpc/terms/caller.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { type Call, REQUEST_MS_MAX } from "../rpc/calls.ts";
+import type { CallOptions } from "../rpc/handlers.ts";
+import { checkLapse } from "../rpc/lapse.ts";
+import type { LongAnswer } from "../rpc/long/long-answer.ts";
+import { type ColdOptions, cold, type Rpc } from "../rpc/rpc.ts";
+import { ofKvError, ofStoreError, Refusal, stopped } from "../rpc/terms/etcd-errors.ts";
+import type { Failure } from "../rpc/terms/failure.ts";
+import { turnsOf } from "../rpc/turns.ts";
+import type { Right, Who } from "../rpc/who.ts";
 
 const CANCELLED = { status: GRPC_STATUS.CANCELLED, text: "etcdserver: request canceled", trailers: [] };
 

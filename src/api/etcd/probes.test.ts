@@ -1,9 +1,9 @@
 /** What a simulated server tells probes, callers and `status` while it applies a large command. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../sim/testing/test-cluster.js";
-import { SLOW } from "../../base/testing/run-settings.js";
-import { flawOf, PROBES } from "./probes.js";
+import { TestCluster } from "../../../sim/testing/test-cluster.ts";
+import { SLOW } from "../../base/testing/run-settings.ts";
+import { flawOf, PROBES } from "./probes.ts";
 
 test("during a large command a server stays ready, and says how far it is; without a coordinator it is not", SLOW, async (t) => {
   const cluster = await TestCluster.started(3);

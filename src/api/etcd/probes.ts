@@ -3,15 +3,15 @@
  * supervisors, in etcd's words. Only a process that a restart would help may fail the first, so it asks for neither quorum nor data.
  * `/health` says whether requests are answered, and no alarm stands in the way.
  */
-import { MICROS_A_MILLI } from "../../base/time.js";
-import { AWAITS_VOTE } from "../../core/server/knowledge.js";
-import { endsWithin } from "../../core/server/lifecycle/waiting.js";
-import { PROBE_MS } from "../../core/server/requests/probe.js";
-import type { Server } from "../../core/server/server.js";
-import type { StoreError } from "../../core/server/terms/store-error.js";
-import { AlarmType } from "../gen/etcd/rpc_pb.js";
-import { ofStoreError } from "../rpc/terms/etcd-errors.js";
-import { alarmsOf } from "./maintenance/maintenance-service.js";
+import { MICROS_A_MILLI } from "../../base/time.ts";
+import { AWAITS_VOTE } from "../../core/server/knowledge.ts";
+import { endsWithin } from "../../core/server/lifecycle/waiting.ts";
+import { PROBE_MS } from "../../core/server/requests/probe.ts";
+import type { Server } from "../../core/server/server.ts";
+import type { StoreError } from "../../core/server/terms/store-error.ts";
+import { AlarmType } from "../gen/etcd/rpc_pb.ts";
+import { ofStoreError } from "../rpc/terms/etcd-errors.ts";
+import { alarmsOf } from "./maintenance/maintenance-service.ts";
 
 export type Probed = Pick<
   Server,

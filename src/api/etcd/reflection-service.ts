@@ -3,18 +3,18 @@
 import { type DescFile, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { nestedTypes } from "@bufbuild/protobuf/reflect";
 import { FileDescriptorProtoSchema } from "@bufbuild/protobuf/wkt";
-import type { StreamHandler } from "../../grpc/terms/service.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
+import type { StreamHandler } from "../../grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
 import {
   ServerReflection,
   type ServerReflectionRequest,
   ServerReflectionRequestSchema,
   ServerReflectionResponseSchema,
-} from "../gen/etcd/reflection_pb.js";
-import { FILES, SERVICE_NAMES } from "../rpc/catalog.js";
-import { answering } from "../rpc/handlers.js";
-import { decode, encode } from "../rpc/messages.js";
-import { type Rpc, streaming } from "../rpc/rpc.js";
+} from "../gen/etcd/reflection_pb.ts";
+import { FILES, SERVICE_NAMES } from "../rpc/catalog.ts";
+import { answering } from "../rpc/handlers.ts";
+import { decode, encode } from "../rpc/messages.ts";
+import { type Rpc, streaming } from "../rpc/rpc.ts";
 
 /** Both versions have the same messages. */
 export function reflectionService(): readonly Rpc[] {

@@ -1,28 +1,28 @@
 /** etcd's API and its neighbours, health checks and reflection, on my_addr. */
 
-import type { Random } from "../../core/ports/random.js";
-import type { Server } from "../../core/server/server.js";
-import type { ServerConfig } from "../../core/server/terms/config.js";
-import { ETCD_ELECTION_MS } from "../../core/server/terms/wait-policy.js";
-import type { Users } from "../rpc/auth/users.js";
-import type { RawHandler } from "../rpc/calls.js";
-import { fail } from "../rpc/handlers.js";
-import type { BackupStreams } from "../rpc/long/backup-streams.js";
-import type { Rpc } from "../rpc/rpc.js";
-import { refusal } from "../rpc/terms/etcd-errors.js";
-import { authService } from "./auth/auth-service.js";
-import { clusterService } from "./cluster/cluster-service.js";
-import { healthService } from "./health-service.js";
-import { kvService } from "./kv/kv-service.js";
-import { leaseService } from "./lease/lease-service.js";
-import { electionService } from "./lock/election-service.js";
-import { lockService } from "./lock/lock-service.js";
-import { hashService } from "./maintenance/hash-service.js";
-import { maintenanceService } from "./maintenance/maintenance-service.js";
-import { snapshotService } from "./maintenance/snapshot-service.js";
-import { reflectionService } from "./reflection-service.js";
-import { StreamGuard } from "./stream-guard.js";
-import { watchService } from "./watch/watch-service.js";
+import type { Random } from "../../core/ports/random.ts";
+import type { Server } from "../../core/server/server.ts";
+import type { ServerConfig } from "../../core/server/terms/config.ts";
+import { ETCD_ELECTION_MS } from "../../core/server/terms/wait-policy.ts";
+import type { Users } from "../rpc/auth/users.ts";
+import type { RawHandler } from "../rpc/calls.ts";
+import { fail } from "../rpc/handlers.ts";
+import type { BackupStreams } from "../rpc/long/backup-streams.ts";
+import type { Rpc } from "../rpc/rpc.ts";
+import { refusal } from "../rpc/terms/etcd-errors.ts";
+import { authService } from "./auth/auth-service.ts";
+import { clusterService } from "./cluster/cluster-service.ts";
+import { healthService } from "./health-service.ts";
+import { kvService } from "./kv/kv-service.ts";
+import { leaseService } from "./lease/lease-service.ts";
+import { electionService } from "./lock/election-service.ts";
+import { lockService } from "./lock/lock-service.ts";
+import { hashService } from "./maintenance/hash-service.ts";
+import { maintenanceService } from "./maintenance/maintenance-service.ts";
+import { snapshotService } from "./maintenance/snapshot-service.ts";
+import { reflectionService } from "./reflection-service.ts";
+import { StreamGuard } from "./stream-guard.ts";
+import { watchService } from "./watch/watch-service.ts";
 
 export type EtcdOptions = {
   readonly server: Server;

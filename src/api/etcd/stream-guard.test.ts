@@ -2,9 +2,9 @@
 
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { TestClock } from "../../../sim/testing/test-clock.js";
-import type { ServerStream } from "../../grpc/terms/service.js";
-import { StreamGuard } from "./stream-guard.js";
+import { TestClock } from "../../../sim/testing/test-clock.ts";
+import type { ServerStream } from "../../grpc/terms/service.ts";
+import { StreamGuard } from "./stream-guard.ts";
 
 test("a stream ends when its server stops; after three elections without a coordinator, only if its client expects that", () => {
   const cutOff = "etcdserver: request timed out, possibly due to connection lost";

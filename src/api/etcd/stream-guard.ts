@@ -9,14 +9,14 @@
  * | can open it again without the missing quorum | Synod's, and Go's unless it may have to log in; no library's Observe | CUT_OFF   |
  */
 
-import type { Auth } from "../../core/kv/auth/auth-table.js";
-import type { Server } from "../../core/server/server.js";
-import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
-import type { ServerStream } from "../../grpc/terms/service.js";
-import { GO_HEADER, OWN_AGENT, policyOf } from "../rpc/client-policy.js";
-import { CUT_OFF, NO_LEADER, stopped } from "../rpc/terms/etcd-errors.js";
-import type { Failure } from "../rpc/terms/failure.js";
-import { Poller } from "../rpc/terms/timers.js";
+import type { Auth } from "../../core/kv/auth/auth-table.ts";
+import type { Server } from "../../core/server/server.ts";
+import { type Metadata, metadataGet } from "../../grpc/terms/metadata.ts";
+import type { ServerStream } from "../../grpc/terms/service.ts";
+import { GO_HEADER, OWN_AGENT, policyOf } from "../rpc/client-policy.ts";
+import { CUT_OFF, NO_LEADER, stopped } from "../rpc/terms/etcd-errors.ts";
+import type { Failure } from "../rpc/terms/failure.ts";
+import { Poller } from "../rpc/terms/timers.ts";
 
 /** As in etcd, a stream survives this many election timeouts without a leader. */
 const ELECTIONS_MAX = 3;

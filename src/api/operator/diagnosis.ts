@@ -3,12 +3,12 @@
  * people. It must never ask a server.
  */
 
-import { CONNECTING } from "../../base/connecting.js";
-import { canShrink } from "../../base/shrinking.js";
-import type { Member, StatusResponse, Voter } from "../gen/admin_pb.js";
-import { clustersOf, dataDifferences } from "./differences.js";
-import { isStarting, runs, type ServerRow } from "./gather.js";
-import { isQuorumIn, listedElsewhere, membersOf, promotesByItself, spareOf } from "./members.js";
+import { CONNECTING } from "../../base/connecting.ts";
+import { canShrink } from "../../base/shrinking.ts";
+import type { Member, StatusResponse, Voter } from "../gen/admin_pb.ts";
+import { clustersOf, dataDifferences } from "./differences.ts";
+import { isStarting, runs, type ServerRow } from "./gather.ts";
+import { isQuorumIn, listedElsewhere, membersOf, promotesByItself, spareOf } from "./members.ts";
 
 /**
  * `healthy`: all servers work and agree; `degraded`: work goes on, and something is missing; `blocked`: nothing can be written;

@@ -1,6 +1,6 @@
 /** Compares the servers' answers: their clusters, their data, and the settings that must be equal. It must never ask a server. */
-import type { StatusResponse } from "../gen/admin_pb.js";
-import type { ServerRow } from "./gather.js";
+import type { StatusResponse } from "../gen/admin_pb.ts";
+import type { ServerRow } from "./gather.ts";
 
 /** Stand for a value that is not told, such as a path, and for the default. */
 const [SET, UNSET] = ["set", "not set"];

@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { create } from "@bufbuild/protobuf";
 import { status } from "@grpc/grpc-js";
-import { FakeFailure, freePort, startFakeServer } from "../../client/testing/fake-server.js";
-import { AdminClient } from "../../tools/common/admin-client.js";
-import { StatusResponseSchema } from "../gen/admin_pb.js";
-import { gatherStatus } from "./gather.js";
-import { judge } from "./health.js";
-import { answer, type Init, paxos } from "./testing/answers.js";
+import { FakeFailure, freePort, startFakeServer } from "../../client/testing/fake-server.ts";
+import { AdminClient } from "../../tools/common/admin-client.ts";
+import { StatusResponseSchema } from "../gen/admin_pb.ts";
+import { gatherStatus } from "./gather.ts";
+import { judge } from "./health.ts";
+import { answer, type Init, paxos } from "./testing/answers.ts";
 
 const cleanups: Array<() => void> = [];
 after(() => {

@@ -3,11 +3,11 @@
  * It must never take silence for an answer: a server that does not answer is a row too.
  */
 
-import { parseAddress } from "../../base/address.js";
-import { CONNECTING, CONNECTING_MS } from "../../base/connecting.js";
-import { isError, messageOf } from "../../base/errors.js";
-import type { Member, StatusResponse } from "../gen/admin_pb.js";
-import { listedElsewhere, newestOf } from "./members.js";
+import { parseAddress } from "../../base/address.ts";
+import { CONNECTING, CONNECTING_MS } from "../../base/connecting.ts";
+import { isError, messageOf } from "../../base/errors.ts";
+import type { Member, StatusResponse } from "../gen/admin_pb.ts";
+import { listedElsewhere, newestOf } from "./members.ts";
 
 /** One server, answered or not. */
 export type ServerRow = {

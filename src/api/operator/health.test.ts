@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { MemberSchema } from "../gen/admin_pb.js";
-import type { ServerRow } from "./gather.js";
-import { judge } from "./health.js";
-import { type Init, paxos, refusing, row, silent } from "./testing/answers.js";
+import type { MemberSchema } from "../gen/admin_pb.ts";
+import type { ServerRow } from "./gather.ts";
+import { judge } from "./health.ts";
+import { type Init, paxos, refusing, row, silent } from "./testing/answers.ts";
 
 /** The coordinator's view: replica 3 does not vote, and 2 breaks ties. */
 function without3(third: MessageInitShape<typeof MemberSchema>, changes: Omit<Init, "$typeName" | "$unknown"> = {}): ServerRow {

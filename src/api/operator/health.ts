@@ -1,12 +1,12 @@
 /** Words the diagnosis of a cluster as one sentence plus notes, for `synod status`. It must never ask a server. */
 
-import { unreachable } from "../../base/assert.js";
-import type { StatusResponse } from "../gen/admin_pb.js";
-import { type Cause, type Diagnosis, diagnose, isConnecting, obstacleAt, type State, straysOf, strayText } from "./diagnosis.js";
-import { dataDifferences, differingSettings, groupsOf, nameOf } from "./differences.js";
-import { isStopped, type ServerRow } from "./gather.js";
-import { upgradeLine } from "./levels.js";
-import { configurationLine, describeMember, isOneDiskEnough, memberNote, membersOf, newestOf } from "./members.js";
+import { unreachable } from "../../base/assert.ts";
+import type { StatusResponse } from "../gen/admin_pb.ts";
+import { type Cause, type Diagnosis, diagnose, isConnecting, obstacleAt, type State, straysOf, strayText } from "./diagnosis.ts";
+import { dataDifferences, differingSettings, groupsOf, nameOf } from "./differences.ts";
+import { isStopped, type ServerRow } from "./gather.ts";
+import { upgradeLine } from "./levels.ts";
+import { configurationLine, describeMember, isOneDiskEnough, memberNote, membersOf, newestOf } from "./members.ts";
 
 export type Health = {
   readonly state: State;

@@ -2,9 +2,9 @@
 import { equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
-import { type StatusResponse, StatusResponseSchema } from "../gen/admin_pb.js";
-import { differingSettings } from "./differences.js";
-import { joinCommand, withAllRestrictions } from "./join-command.js";
+import { type StatusResponse, StatusResponseSchema } from "../gen/admin_pb.ts";
+import { differingSettings } from "./differences.ts";
+import { joinCommand, withAllRestrictions } from "./join-command.ts";
 
 test("a cluster on one machine gets the next ports there, and its quorum policy", () => {
   const at = (index: number) => ({ paxosAddress: `127.0.0.1:${9000 + index}`, clientAddress: `127.0.0.1:${8000 + index}` });

@@ -1,10 +1,10 @@
 /** The command that starts a further server of a cluster. It must hold for the cluster as it is now: addresses of servers that answer. */
 
-import { isLoopback, splitAddress } from "../../base/address.js";
-import { shellWord } from "../../base/shell-word.js";
-import type { StatusResponse } from "../gen/admin_pb.js";
-import { differIn } from "./differences.js";
-import { membersOf } from "./members.js";
+import { isLoopback, splitAddress } from "../../base/address.ts";
+import { shellWord } from "../../base/shell-word.ts";
+import type { StatusResponse } from "../gen/admin_pb.ts";
+import { differIn } from "./differences.ts";
+import { membersOf } from "./members.ts";
 
 /** The most addresses shown in the command. One is enough as long as it answers. */
 const JOIN_ADDRESSES_SHOWN = 3;

@@ -1,7 +1,7 @@
 /** Describes how far an upgrade has come, in the same words for command line and web page. It must never ask a server. */
 
-import type { StatusResponse } from "../gen/admin_pb.js";
-import { membersOf } from "./members.js";
+import type { StatusResponse } from "../gen/admin_pb.ts";
+import { membersOf } from "./members.ts";
 
 /** The answer of the member that knows the highest level, if that is above the cluster's: the level that an upgrade leads to. */
 export function upgradeTarget(answers: readonly StatusResponse[]): StatusResponse | undefined {

@@ -1,7 +1,7 @@
 /** Describes a cluster's members as one server knows them, in the same words for command line and web page. It must never ask a server. */
 
-import { canShrink } from "../../base/shrinking.js";
-import type { Member, StatusResponse, Voter } from "../gen/admin_pb.js";
+import { canShrink } from "../../base/shrinking.ts";
+import type { Member, StatusResponse, Voter } from "../gen/admin_pb.ts";
 
 /** The members of the cluster, without servers that are merely known, in order of their ids. */
 export function membersOf(view: StatusResponse): readonly Member[] {

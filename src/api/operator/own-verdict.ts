@@ -2,11 +2,11 @@
  * The verdict of `synod status` as far as one server can give it, for its metrics. Each server judges itself, and the coordinator also the
  * members that it misses, so the worst verdict of all servers is that of `synod status`. It must never ask a server.
  */
-import type { StatusResponse } from "../gen/admin_pb.js";
-import { diagnose, obstacleAt } from "./diagnosis.js";
-import { demandsOf } from "./differences.js";
-import { membersKnown, type ServerRow } from "./gather.js";
-import { explain, type Verdict } from "./verdict.js";
+import type { StatusResponse } from "../gen/admin_pb.ts";
+import { diagnose, obstacleAt } from "./diagnosis.ts";
+import { demandsOf } from "./differences.ts";
+import { membersKnown, type ServerRow } from "./gather.ts";
+import { explain, type Verdict } from "./verdict.ts";
 
 export type OwnVerdict = {
   /** "none" also where a healthy cluster only warns. */

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
-import { type StatusResponse, StatusResponseSchema } from "../gen/admin_pb.js";
-import { removalLines } from "./removal.js";
-import { answer, type Init, paxos } from "./testing/answers.js";
+import { type StatusResponse, StatusResponseSchema } from "../gen/admin_pb.ts";
+import { removalLines } from "./removal.ts";
+import { answer, type Init, paxos } from "./testing/answers.ts";
 
 const viewOf = (changes: Init = {}): StatusResponse => create(StatusResponseSchema, answer(2, changes));
 const voter = (id: number) => ({ replicaId: BigInt(id), paxosAddress: paxos(id), kind: "voter" });

@@ -1,8 +1,8 @@
 /** Describes the consequences of removing a member. The coordinator decides whether the removal is allowed. */
 
-import { canShrink } from "../../base/shrinking.js";
-import type { Member, StatusResponse } from "../gen/admin_pb.js";
-import { isQuorumIn, promotesByItself, spareOf } from "./members.js";
+import { canShrink } from "../../base/shrinking.ts";
+import type { Member, StatusResponse } from "../gen/admin_pb.ts";
+import { isQuorumIn, promotesByItself, spareOf } from "./members.ts";
 
 /** Sentences, the most important first. `view`: what the coordinator said. */
 export function removalLines(

@@ -3,7 +3,7 @@
  * such a server is named.
  */
 
-import type { TrafficCounts, TrafficResponse } from "../gen/clients_pb.js";
+import type { TrafficCounts, TrafficResponse } from "../gen/clients_pb.ts";
 
 const FIELDS = ["writes", "reads", "otherCalls", "refused", "bytesIn", "bytesOut"] as const;
 const MICROS_A_SECOND = 1_000_000;

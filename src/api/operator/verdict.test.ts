@@ -1,11 +1,11 @@
 /** Tests the verdict for each kind of trouble, without servers. */
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { CONNECTING } from "../../base/connecting.js";
-import type { ServerRow } from "./gather.js";
-import { judge } from "./health.js";
-import { type Init, paused, paxos, refusing, row, silent } from "./testing/answers.js";
-import { explain } from "./verdict.js";
+import { CONNECTING } from "../../base/connecting.ts";
+import type { ServerRow } from "./gather.ts";
+import { judge } from "./health.ts";
+import { type Init, paused, paxos, refusing, row, silent } from "./testing/answers.ts";
+import { explain } from "./verdict.ts";
 
 const IDS = [1, 2, 3, 4, 5];
 

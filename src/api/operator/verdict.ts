@@ -3,13 +3,13 @@
  * It must never ask a server, nor advise what can lose writes: a forced recovery is mentioned separately.
  */
 
-import { unreachable } from "../../base/assert.js";
-import { joined } from "../../base/quantities.js";
-import type { Member, StatusResponse } from "../gen/admin_pb.js";
-import { type Diagnosis, diagnose, isConnecting, obstacleAt, type Shortage, straysOf, strayText, type Trouble } from "./diagnosis.js";
-import { differingSettings, groupsText, laxAccess } from "./differences.js";
-import { isStarting, isStopped, type Refusal, type ServerRow } from "./gather.js";
-import { isOneDiskEnough, listedElsewhere } from "./members.js";
+import { unreachable } from "../../base/assert.ts";
+import { joined } from "../../base/quantities.ts";
+import type { Member, StatusResponse } from "../gen/admin_pb.ts";
+import { type Diagnosis, diagnose, isConnecting, obstacleAt, type Shortage, straysOf, strayText, type Trouble } from "./diagnosis.ts";
+import { differingSettings, groupsText, laxAccess } from "./differences.ts";
+import { isStarting, isStopped, type Refusal, type ServerRow } from "./gather.ts";
+import { isOneDiskEnough, listedElsewhere } from "./members.ts";
 
 export type Verdict = {
   /** The problem, in a sentence or two. */

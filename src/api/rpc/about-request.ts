@@ -1,15 +1,15 @@
 /** What a request is about, for the audit log, if the gate refuses it before any handler has read it. It must never pick a password. */
 import type { DescMethod } from "@bufbuild/protobuf";
-import { MalformedBytes } from "../../base/bytes.js";
-import { utf8Encode } from "../../base/utf8.js";
-import { PERMISSION_TYPES } from "../../core/kv/auth/codec.js";
-import { Auth, Lease } from "../gen/etcd/rpc_pb.js";
-import { type About, hexOf } from "./audit/writes.js";
-import { isProved } from "./lapse.js";
-import { decode } from "./messages.js";
-import type { Rpc } from "./rpc.js";
-import { Refusal } from "./terms/etcd-errors.js";
-import type { Who } from "./who.js";
+import { MalformedBytes } from "../../base/bytes.ts";
+import { utf8Encode } from "../../base/utf8.ts";
+import { PERMISSION_TYPES } from "../../core/kv/auth/codec.ts";
+import { Auth, Lease } from "../gen/etcd/rpc_pb.ts";
+import { type About, hexOf } from "./audit/writes.ts";
+import { isProved } from "./lapse.ts";
+import { decode } from "./messages.ts";
+import type { Rpc } from "./rpc.ts";
+import { Refusal } from "./terms/etcd-errors.ts";
+import type { Who } from "./who.ts";
 
 /** The APIs give the same thing the same name, except that `name` is a user, a role, or the bytes of a lock or an election. */
 type Fields = {

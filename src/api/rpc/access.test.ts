@@ -2,19 +2,19 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Caller, callerOf } from "../../grpc/terms/caller.js";
-import { pathOf } from "../../grpc/terms/path.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { Admin } from "../gen/admin_pb.js";
-import { Clients } from "../gen/clients_pb.js";
-import { Election } from "../gen/etcd/election_pb.js";
-import { Lock } from "../gen/etcd/lock_pb.js";
-import * as wire from "../gen/etcd/rpc_pb.js";
-import { Keyspace } from "../gen/keyspace_pb.js";
-import { KeyValueStore, MultiPaxos } from "../gen/keyvaluestore_pb.js";
-import { Recording } from "../gen/recording_pb.js";
-import { declaredCalls } from "../testing/table.js";
-import { type AdminFrom, type Admission, barAt, refusalOfSecrets } from "./access.js";
+import { type Caller, callerOf } from "../../grpc/terms/caller.ts";
+import { pathOf } from "../../grpc/terms/path.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { Admin } from "../gen/admin_pb.ts";
+import { Clients } from "../gen/clients_pb.ts";
+import { Election } from "../gen/etcd/election_pb.ts";
+import { Lock } from "../gen/etcd/lock_pb.ts";
+import * as wire from "../gen/etcd/rpc_pb.ts";
+import { Keyspace } from "../gen/keyspace_pb.ts";
+import { KeyValueStore, MultiPaxos } from "../gen/keyvaluestore_pb.ts";
+import { Recording } from "../gen/recording_pb.ts";
+import { declaredCalls } from "../testing/table.ts";
+import { type AdminFrom, type Admission, barAt, refusalOfSecrets } from "./access.ts";
 
 const nobody = callerOf({ remoteAddress: "127.0.0.1", remotePort: 7 });
 const CALLERS: ReadonlyArray<readonly [letter: string, caller: Caller]> = [

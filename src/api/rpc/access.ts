@@ -1,11 +1,11 @@
 /** The access rules. Each call names one where it is declared (`rpc.ts`). The connection establishes what a caller has proved. */
 
-import { checkRoot, checkUser } from "../../core/kv/auth/rights.js";
-import type { ServerConfig } from "../../core/server/terms/config.js";
-import type { Caller } from "../../grpc/terms/caller.js";
-import type { GrpcServices, Rejection } from "../../grpc/terms/service.js";
-import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
-import { trailersOf } from "./terms/synod-errors.js";
+import { checkRoot, checkUser } from "../../core/kv/auth/rights.ts";
+import type { ServerConfig } from "../../core/server/terms/config.ts";
+import type { Caller } from "../../grpc/terms/caller.ts";
+import type { GrpcServices, Rejection } from "../../grpc/terms/service.ts";
+import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.ts";
+import { trailersOf } from "./terms/synod-errors.ts";
 
 /**
  * | rule        | while users are off                          | while they are on                   |

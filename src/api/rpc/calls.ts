@@ -1,20 +1,20 @@
 /** A unary call behind the gate, and the waiters through which a read or a write answers it exactly once. */
 
-import { MICROS_A_MILLI } from "../../base/time.js";
-import type { Reply } from "../../core/kv/operations/reply.js";
-import type { ReadWaiter } from "../../core/server/requests/reads.js";
-import type { WriteWaiter } from "../../core/server/requests/write.js";
-import type { Server } from "../../core/server/server.js";
-import { LIMITS } from "../../core/server/terms/config.js";
-import type { StoreError } from "../../core/server/terms/store-error.js";
-import type { Wait, WaitPolicy } from "../../core/server/terms/wait-policy.js";
-import type { Responder, ServerStream } from "../../grpc/terms/service.js";
-import type { Micros } from "../../paxos/terms/ids.js";
-import type { Asked } from "./client-log.js";
-import type { LongAnswer } from "./long/long-answer.js";
-import type { Failure, Wording } from "./terms/failure.js";
-import { type ApiError, ofKvError, ofStoreError, trailersOf } from "./terms/synod-errors.js";
-import type { Who } from "./who.js";
+import { MICROS_A_MILLI } from "../../base/time.ts";
+import type { Reply } from "../../core/kv/operations/reply.ts";
+import type { ReadWaiter } from "../../core/server/requests/reads.ts";
+import type { WriteWaiter } from "../../core/server/requests/write.ts";
+import type { Server } from "../../core/server/server.ts";
+import { LIMITS } from "../../core/server/terms/config.ts";
+import type { StoreError } from "../../core/server/terms/store-error.ts";
+import type { Wait, WaitPolicy } from "../../core/server/terms/wait-policy.ts";
+import type { Responder, ServerStream } from "../../grpc/terms/service.ts";
+import type { Micros } from "../../paxos/terms/ids.ts";
+import type { Asked } from "./client-log.ts";
+import type { LongAnswer } from "./long/long-answer.ts";
+import type { Failure, Wording } from "./terms/failure.ts";
+import { type ApiError, ofKvError, ofStoreError, trailersOf } from "./terms/synod-errors.ts";
+import type { Who } from "./who.ts";
 
 /** We time out this share ahead of the client's deadline, up to the maximum below, so that the client still hears the reason. */
 const ANSWER_AHEAD_SHARE = 0.1;

@@ -1,16 +1,16 @@
 /** The services on my_addr as their proto files describe them: for tools that ask a server what it can do. */
 import type { DescFile } from "@bufbuild/protobuf";
-import { file_admin } from "../gen/admin_pb.js";
-import { file_clients } from "../gen/clients_pb.js";
-import { file_etcd_election } from "../gen/etcd/election_pb.js";
-import { file_etcd_health } from "../gen/etcd/health_pb.js";
-import { file_etcd_lock } from "../gen/etcd/lock_pb.js";
-import { file_etcd_reflection } from "../gen/etcd/reflection_pb.js";
-import { file_etcd_rpc } from "../gen/etcd/rpc_pb.js";
-import { file_keyspace } from "../gen/keyspace_pb.js";
-import { file_keyvaluestore, MultiPaxos } from "../gen/keyvaluestore_pb.js";
-import { file_recording } from "../gen/recording_pb.js";
-import { file_trial } from "../gen/trial_pb.js";
+import { file_admin } from "../gen/admin_pb.ts";
+import { file_clients } from "../gen/clients_pb.ts";
+import { file_etcd_election } from "../gen/etcd/election_pb.ts";
+import { file_etcd_health } from "../gen/etcd/health_pb.ts";
+import { file_etcd_lock } from "../gen/etcd/lock_pb.ts";
+import { file_etcd_reflection } from "../gen/etcd/reflection_pb.ts";
+import { file_etcd_rpc } from "../gen/etcd/rpc_pb.ts";
+import { file_keyspace } from "../gen/keyspace_pb.ts";
+import { file_keyvaluestore, MultiPaxos } from "../gen/keyvaluestore_pb.ts";
+import { file_recording } from "../gen/recording_pb.ts";
+import { file_trial } from "../gen/trial_pb.ts";
 
 export const FILES: readonly DescFile[] = [
   file_keyvaluestore,

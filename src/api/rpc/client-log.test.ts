@@ -1,8 +1,8 @@
 /** Which clients the log names, and how often. test/server/cluster/client-log has real servers. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { LINES_MAX } from "../../core/server/monitors/limited-log.js";
-import { ClientLog } from "./client-log.js";
+import { LINES_MAX } from "../../core/server/monitors/limited-log.ts";
+import { ClientLog } from "./client-log.ts";
 
 function harness(slowCallMs = 100) {
   const clock = { now: 0, nowMicros: () => clock.now };

@@ -3,17 +3,17 @@
  * logged once a minute for each kind of trouble. It must never log a value.
  */
 
-import type { LogCode } from "../../base/log-codes.js";
-import { formatBytes } from "../../base/quantities.js";
-import { MICROS_A_MILLI } from "../../base/time.js";
-import type { Keys } from "../../core/kv/auth/rights.js";
-import { decodeCommand } from "../../core/kv/operations/command.js";
-import type { Clock } from "../../core/ports/clock.js";
-import { LimitedLog } from "../../core/server/monitors/limited-log.js";
-import type { Logger } from "../../core/server/terms/logger.js";
-import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
-import type { Micros } from "../../paxos/terms/ids.js";
-import { firstRangeOf } from "./audit/writes.js";
+import type { LogCode } from "../../base/log-codes.ts";
+import { formatBytes } from "../../base/quantities.ts";
+import { MICROS_A_MILLI } from "../../base/time.ts";
+import type { Keys } from "../../core/kv/auth/rights.ts";
+import { decodeCommand } from "../../core/kv/operations/command.ts";
+import type { Clock } from "../../core/ports/clock.ts";
+import { LimitedLog } from "../../core/server/monitors/limited-log.ts";
+import type { Logger } from "../../core/server/terms/logger.ts";
+import { type Metadata, metadataGet } from "../../grpc/terms/metadata.ts";
+import type { Micros } from "../../paxos/terms/ids.ts";
+import { firstRangeOf } from "./audit/writes.ts";
 
 /** Longer keys are cut. */
 const KEY_BYTES_MAX = 256;

@@ -1,14 +1,14 @@
 /** Tells the kind of a client from its headers, and so whether its calls wait, fail, or are sent to another server (PROTOCOL §5.6). */
 
 import type { DescMethod } from "@bufbuild/protobuf";
-import { MalformedBytes } from "../../base/bytes.js";
-import type { Knowledge, Stage } from "../../core/server/knowledge.js";
-import type { StoreErrorCode } from "../../core/server/terms/store-error.js";
-import type { WaitPolicy } from "../../core/server/terms/wait-policy.js";
-import { HAS_OTHER_SERVERS, type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
-import { Auth } from "../gen/etcd/rpc_pb.js";
-import { Refusal, TRY_AGAIN } from "./terms/etcd-errors.js";
-import type { Failure } from "./terms/failure.js";
+import { MalformedBytes } from "../../base/bytes.ts";
+import type { Knowledge, Stage } from "../../core/server/knowledge.ts";
+import type { StoreErrorCode } from "../../core/server/terms/store-error.ts";
+import type { WaitPolicy } from "../../core/server/terms/wait-policy.ts";
+import { HAS_OTHER_SERVERS, type Metadata, metadataGet } from "../../grpc/terms/metadata.ts";
+import { Auth } from "../gen/etcd/rpc_pb.ts";
+import { Refusal, TRY_AGAIN } from "./terms/etcd-errors.ts";
+import type { Failure } from "./terms/failure.ts";
 
 /** Every release of Synod's client names itself so. It retries until its deadline, and relies on a prompt refusal to fail over. */
 export const OWN_AGENT = "synod";

@@ -1,10 +1,10 @@
 /** Numbers of 64 bits, written and read by hand, against the generated code. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { FieldReader } from "../../base/field-reader.js";
-import { FIELD_BYTES_MAX, FieldWriter, int64Bytes } from "../../base/field-writer.js";
-import { LeaseRevokeRequestSchema } from "../gen/etcd/rpc_pb.js";
-import { encode } from "./messages.js";
+import { FieldReader } from "../../base/field-reader.ts";
+import { FIELD_BYTES_MAX, FieldWriter, int64Bytes } from "../../base/field-writer.ts";
+import { LeaseRevokeRequestSchema } from "../gen/etcd/rpc_pb.ts";
+import { encode } from "./messages.ts";
 
 test("each power of two, its neighbours and their negatives have protobuf's bytes, and come back", () => {
   for (let bit = 0n; bit < 64n; bit++) {

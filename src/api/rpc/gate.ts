@@ -4,31 +4,31 @@
  * let a former root act: both wait for a read round.
  */
 
-import type { Budget } from "../../base/budgets.js";
-import { MICROS_A_MILLI } from "../../base/time.js";
-import { NOBODY } from "../../core/kv/auth/model.js";
-import type { ReadWaiter } from "../../core/server/requests/reads.js";
-import type { ServerConfig } from "../../core/server/terms/config.js";
-import { StoreError } from "../../core/server/terms/store-error.js";
-import { lacksLeader } from "../../core/server/terms/wait-policy.js";
-import type { Caller } from "../../grpc/terms/caller.js";
-import type { Metadata } from "../../grpc/terms/metadata.js";
-import type { Handlers, ServerStream, StreamHandler, UnaryHandler } from "../../grpc/terms/service.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { aboutRequest } from "./about-request.js";
-import { type AdminFrom, needsRoot, needsUser, refusalWithoutUsers } from "./access.js";
-import { deadlineOf } from "./calls.js";
-import { policyOf, type Redirect, redirectOf } from "./client-policy.js";
-import { fail, failStream, unaryStarter } from "./handlers.js";
-import type { Rpc } from "./rpc.js";
-import { NO_LEADER, ofStoreError } from "./terms/etcd-errors.js";
-import type { Failure } from "./terms/failure.js";
-import { ANONYMOUS, type Identity, SECRET_HOLDER } from "./terms/identity.js";
-import { OUTCOME_TRAILERS } from "./terms/synod-errors.js";
-import { Poller } from "./terms/timers.js";
-import { kindOfMethod } from "./traffic/requests.js";
-import type { Traffic } from "./traffic/traffic.js";
-import { type AuthContext, type MethodContext, Who } from "./who.js";
+import type { Budget } from "../../base/budgets.ts";
+import { MICROS_A_MILLI } from "../../base/time.ts";
+import { NOBODY } from "../../core/kv/auth/model.ts";
+import type { ReadWaiter } from "../../core/server/requests/reads.ts";
+import type { ServerConfig } from "../../core/server/terms/config.ts";
+import { StoreError } from "../../core/server/terms/store-error.ts";
+import { lacksLeader } from "../../core/server/terms/wait-policy.ts";
+import type { Caller } from "../../grpc/terms/caller.ts";
+import type { Metadata } from "../../grpc/terms/metadata.ts";
+import type { Handlers, ServerStream, StreamHandler, UnaryHandler } from "../../grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { aboutRequest } from "./about-request.ts";
+import { type AdminFrom, needsRoot, needsUser, refusalWithoutUsers } from "./access.ts";
+import { deadlineOf } from "./calls.ts";
+import { policyOf, type Redirect, redirectOf } from "./client-policy.ts";
+import { fail, failStream, unaryStarter } from "./handlers.ts";
+import type { Rpc } from "./rpc.ts";
+import { NO_LEADER, ofStoreError } from "./terms/etcd-errors.ts";
+import type { Failure } from "./terms/failure.ts";
+import { ANONYMOUS, type Identity, SECRET_HOLDER } from "./terms/identity.ts";
+import { OUTCOME_TRAILERS } from "./terms/synod-errors.ts";
+import { Poller } from "./terms/timers.ts";
+import { kindOfMethod } from "./traffic/requests.ts";
+import type { Traffic } from "./traffic/traffic.ts";
+import { type AuthContext, type MethodContext, Who } from "./who.ts";
 
 /** Callers without any proof may use only this share of the budget for waiting calls, so that they cannot crowd out users. */
 const STRANGERS_SHARE = 1 / 16;

@@ -1,15 +1,15 @@
 /** How calls begin and end, whatever they ask for. */
 
-import { MalformedBytes } from "../../base/bytes.js";
-import type { Server } from "../../core/server/server.js";
-import type { ServerConfig } from "../../core/server/terms/config.js";
-import type { Responder, ServerStream } from "../../grpc/terms/service.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { type Call, deadlineOf, OWN_WORDING, type RawHandler, type RawStreamHandler, REQUEST_MS_MAX } from "./calls.js";
-import { checkLapse, isProved } from "./lapse.js";
-import { ETCD_WORDING, Refusal } from "./terms/etcd-errors.js";
-import type { Failure } from "./terms/failure.js";
-import type { Who } from "./who.js";
+import { MalformedBytes } from "../../base/bytes.ts";
+import type { Server } from "../../core/server/server.ts";
+import type { ServerConfig } from "../../core/server/terms/config.ts";
+import type { Responder, ServerStream } from "../../grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { type Call, deadlineOf, OWN_WORDING, type RawHandler, type RawStreamHandler, REQUEST_MS_MAX } from "./calls.ts";
+import { checkLapse, isProved } from "./lapse.ts";
+import { ETCD_WORDING, Refusal } from "./terms/etcd-errors.ts";
+import type { Failure } from "./terms/failure.ts";
+import type { Who } from "./who.ts";
 
 export type CallOptions = {
   readonly server: Pick<Server, "nowMicros">;

@@ -3,12 +3,12 @@
  * have a password. It logs in and resumes only after UNAVAILABLE; the text stays that of the refusal, by which clients drop their token.
  */
 
-import { NOBODY } from "../../core/kv/auth/model.js";
-import { checkUser } from "../../core/kv/auth/rights.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { refusal } from "./terms/etcd-errors.js";
-import type { Failure } from "./terms/failure.js";
-import type { Who } from "./who.js";
+import { NOBODY } from "../../core/kv/auth/model.ts";
+import { checkUser } from "../../core/kv/auth/rights.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { refusal } from "./terms/etcd-errors.ts";
+import type { Failure } from "./terms/failure.ts";
+import type { Who } from "./who.ts";
 
 const EXPIRED = refusal("invalid-auth-token").failure;
 

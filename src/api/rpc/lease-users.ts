@@ -1,12 +1,12 @@
 /** Which client got or renewed a lease at this server, so that the console can name the holder of a lock. It is not replicated. */
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { Queue } from "../../base/queue.js";
-import { MICROS_A_MILLI } from "../../base/time.js";
-import type { KvStore } from "../../core/kv/kv-store.js";
-import type { LeaseId } from "../../core/kv/model.js";
-import type { LeaseUserSchema } from "../gen/clients_pb.js";
-import { type Clocked, perServer } from "./per-server.js";
+import { Queue } from "../../base/queue.ts";
+import { MICROS_A_MILLI } from "../../base/time.ts";
+import type { KvStore } from "../../core/kv/kv-store.ts";
+import type { LeaseId } from "../../core/kv/model.ts";
+import type { LeaseUserSchema } from "../gen/clients_pb.ts";
+import { type Clocked, perServer } from "./per-server.ts";
 
 /** Above this the oldest entry goes. Its next renewal brings it back. */
 const USERS_MAX = 1000;

@@ -3,17 +3,17 @@ import { deepEqual, equal, match, notEqual, ok, throws } from "node:assert/stric
 import { test } from "node:test";
 import { create, type DescMessage, fromBinary, type Message, toBinary } from "@bufbuild/protobuf";
 import { configureTextEncoding, getTextEncoding } from "@bufbuild/protobuf/wire";
-import { AssertionFailure } from "../../base/assert.js";
-import { ByteWriter, concatBytes, MalformedBytes } from "../../base/bytes.js";
-import { bytesTag } from "../../base/field-reader.js";
-import { nextInt, seedPrng } from "../../base/prng.js";
-import { damaged } from "../../base/testing/mutation.js";
-import { SEED, sized } from "../../base/testing/run-settings.js";
-import { StatusResponseSchema } from "../gen/admin_pb.js";
-import * as wire from "../gen/etcd/rpc_pb.js";
-import { pick, randomMessage, SCHEMAS } from "../testing/random-message.js";
-import { decode, decodeCopy, encode, fromBytes } from "./messages.js";
-import { FIELDS_MAX, NAME_BYTES_MAX } from "./request-bounds.js";
+import { AssertionFailure } from "../../base/assert.ts";
+import { ByteWriter, concatBytes, MalformedBytes } from "../../base/bytes.ts";
+import { bytesTag } from "../../base/field-reader.ts";
+import { nextInt, seedPrng } from "../../base/prng.ts";
+import { damaged } from "../../base/testing/mutation.ts";
+import { SEED, sized } from "../../base/testing/run-settings.ts";
+import { StatusResponseSchema } from "../gen/admin_pb.ts";
+import * as wire from "../gen/etcd/rpc_pb.ts";
+import { pick, randomMessage, SCHEMAS } from "../testing/random-message.ts";
+import { decode, decodeCopy, encode, fromBytes } from "./messages.ts";
+import { FIELDS_MAX, NAME_BYTES_MAX } from "./request-bounds.ts";
 
 const ROUNDS = sized({ short: 15, full: 100 });
 

@@ -1,8 +1,8 @@
 /** Encodes and decodes the messages of all services, with the codec in `codec/`. */
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { layoutOf, type Message } from "./codec/layout.js";
-import { MessageReader, type ReadOptions } from "./codec/message-reader.js";
-import { MessageWriter } from "./codec/message-writer.js";
+import { layoutOf, type Message } from "./codec/layout.ts";
+import { MessageReader, type ReadOptions } from "./codec/message-reader.ts";
+import { MessageWriter } from "./codec/message-writer.ts";
 
 declare const TextDecoder: new (label: string, options: object) => { decode(bytes: Uint8Array): string };
 

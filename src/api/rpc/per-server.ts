@@ -1,4 +1,4 @@
-import type { Clock } from "../../core/ports/clock.js";
+import type { Clock } from "../../core/ports/clock.ts";
 
 export type Clocked = { readonly clock: Clock };
 

@@ -1,8 +1,8 @@
 /** Bounds what the codec may build of a request. It makes an object of each item and message, which two bytes can ask for. */
-import { formatBytes } from "../../base/quantities.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { Refusal } from "./terms/etcd-errors.js";
-import { OUTCOME_TRAILERS } from "./terms/synod-errors.js";
+import { formatBytes } from "../../base/quantities.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { Refusal } from "./terms/etcd-errors.ts";
+import { OUTCOME_TRAILERS } from "./terms/synod-errors.ts";
 
 /** Only a transaction needs more than a few dozen, and that is read by hand. */
 export const FIELDS_MAX = 1024;

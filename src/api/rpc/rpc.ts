@@ -1,14 +1,14 @@
 import type { DescMessage, DescMethod, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import type { Stage } from "../../core/server/knowledge.js";
-import { pathOf } from "../../grpc/terms/path.js";
-import type { GrpcStatus } from "../../grpc/terms/status.js";
-import type { Rule } from "./access.js";
-import type { About } from "./audit/writes.js";
-import type { Call, RawHandler, RawStreamHandler } from "./calls.js";
-import { fail, failureOf } from "./handlers.js";
-import { LongAnswer } from "./long/long-answer.js";
-import { decode, decodeCopy, encode } from "./messages.js";
-import type { Who } from "./who.js";
+import type { Stage } from "../../core/server/knowledge.ts";
+import { pathOf } from "../../grpc/terms/path.ts";
+import type { GrpcStatus } from "../../grpc/terms/status.ts";
+import type { Rule } from "./access.ts";
+import type { About } from "./audit/writes.ts";
+import type { Call, RawHandler, RawStreamHandler } from "./calls.ts";
+import { fail, failureOf } from "./handlers.ts";
+import { LongAnswer } from "./long/long-answer.ts";
+import { decode, decodeCopy, encode } from "./messages.ts";
+import type { Who } from "./who.ts";
 
 /** How a call is reached. */
 export type RpcOptions = {

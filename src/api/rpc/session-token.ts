@@ -4,15 +4,15 @@
  * is here now. The secret is random and replicated: knowing a number must never be enough to write, or to hear replies, as its client.
  */
 
-import { equalBytes } from "../../base/bytes.js";
-import { equalInConstantTime } from "../../base/native.js";
-import { FIRST_USER } from "../../core/kv/auth/model.js";
-import { SESSION_OUTSTANDING_MAX, SESSION_SECRET_BYTES } from "../../core/kv/limits.js";
-import { type SessionId, sessionId } from "../../core/kv/model.js";
-import type { WriteNumber } from "../../core/server/requests/write.js";
-import type { Identity, Server } from "../../core/server/server.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { type ApiError, SESSION_EXPIRED } from "./terms/synod-errors.js";
+import { equalBytes } from "../../base/bytes.ts";
+import { equalInConstantTime } from "../../base/native.ts";
+import { FIRST_USER } from "../../core/kv/auth/model.ts";
+import { SESSION_OUTSTANDING_MAX, SESSION_SECRET_BYTES } from "../../core/kv/limits.ts";
+import { type SessionId, sessionId } from "../../core/kv/model.ts";
+import type { WriteNumber } from "../../core/server/requests/write.ts";
+import type { Identity, Server } from "../../core/server/server.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { type ApiError, SESSION_EXPIRED } from "./terms/synod-errors.ts";
 
 const MARK_BYTES = 8;
 const SECRET_FROM = 2 * MARK_BYTES;

@@ -1,7 +1,7 @@
 /** Long work in turns: a little of it in each turn of the event loop, so that no other request waits for long. */
 
-import type { Clock } from "../../core/ports/clock.js";
-import { perServer } from "./per-server.js";
+import type { Clock } from "../../core/ports/clock.ts";
+import { perServer } from "./per-server.ts";
 
 /** For all work together in one turn of the event loop. */
 const MICROS_A_TURN = 2000;

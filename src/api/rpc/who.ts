@@ -3,30 +3,30 @@
  * A refusal comes back in etcd's words, and is in the audit log by then.
  */
 
-import type { LogCode } from "../../base/log-codes.js";
-import { MICROS_A_MILLI } from "../../base/time.js";
-import type { Auth } from "../../core/kv/auth/auth-table.js";
-import { NOBODY, SERVER, STRANGER, type Caller as UserId } from "../../core/kv/auth/model.js";
-import type { Ranges } from "../../core/kv/auth/ranges.js";
-import { checkRange, checkUser, type Keys, readableBy } from "../../core/kv/auth/rights.js";
-import { type KvError, kvError } from "../../core/kv/error.js";
-import type { Command } from "../../core/kv/operations/command.js";
-import type { WriteNumber, WriteWaiter } from "../../core/server/requests/write.js";
-import type { Server } from "../../core/server/server.js";
-import type { WaitPolicy } from "../../core/server/terms/wait-policy.js";
-import type { Caller } from "../../grpc/terms/caller.js";
-import type { Metadata } from "../../grpc/terms/metadata.js";
-import type { GrpcStatus } from "../../grpc/terms/status.js";
-import type { Micros } from "../../paxos/terms/ids.js";
-import { type Audience, needsUser, type Rule, refusalOfOutsider, rightOf } from "./access.js";
-import type { Audit } from "./audit/audit.js";
-import { type About, audited } from "./audit/writes.js";
-import type { Logins } from "./auth/logins.js";
-import type { Asked, ClientLog } from "./client-log.js";
-import { policyOf } from "./client-policy.js";
-import { ofKvError } from "./terms/etcd-errors.js";
-import type { Failure } from "./terms/failure.js";
-import { ANONYMOUS, hasExpired, type Identity } from "./terms/identity.js";
+import type { LogCode } from "../../base/log-codes.ts";
+import { MICROS_A_MILLI } from "../../base/time.ts";
+import type { Auth } from "../../core/kv/auth/auth-table.ts";
+import { NOBODY, SERVER, STRANGER, type Caller as UserId } from "../../core/kv/auth/model.ts";
+import type { Ranges } from "../../core/kv/auth/ranges.ts";
+import { checkRange, checkUser, type Keys, readableBy } from "../../core/kv/auth/rights.ts";
+import { type KvError, kvError } from "../../core/kv/error.ts";
+import type { Command } from "../../core/kv/operations/command.ts";
+import type { WriteNumber, WriteWaiter } from "../../core/server/requests/write.ts";
+import type { Server } from "../../core/server/server.ts";
+import type { WaitPolicy } from "../../core/server/terms/wait-policy.ts";
+import type { Caller } from "../../grpc/terms/caller.ts";
+import type { Metadata } from "../../grpc/terms/metadata.ts";
+import type { GrpcStatus } from "../../grpc/terms/status.ts";
+import type { Micros } from "../../paxos/terms/ids.ts";
+import { type Audience, needsUser, type Rule, refusalOfOutsider, rightOf } from "./access.ts";
+import type { Audit } from "./audit/audit.ts";
+import { type About, audited } from "./audit/writes.ts";
+import type { Logins } from "./auth/logins.ts";
+import type { Asked, ClientLog } from "./client-log.ts";
+import { policyOf } from "./client-policy.ts";
+import { ofKvError } from "./terms/etcd-errors.ts";
+import type { Failure } from "./terms/failure.ts";
+import { ANONYMOUS, hasExpired, type Identity } from "./terms/identity.ts";
 
 /** How long a refusal waits for a quorum to confirm that this server knows today's rights. After that it stands. */
 const CONFIRM_MS_MAX = 1000;

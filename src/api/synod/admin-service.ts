@@ -1,18 +1,18 @@
 /** The call Status of synod.Admin, for `synod status`. It changes nothing, and answers from memory at any time, unless it is to probe. */
 
 import { create } from "@bufbuild/protobuf";
-import { canonicalOf } from "../../base/address.js";
-import { LEVEL_MAX } from "../../base/levels.js";
-import { NOBODY } from "../../core/kv/auth/model.js";
-import { checkRoot } from "../../core/kv/auth/rights.js";
-import { PROBE_MS } from "../../core/server/requests/probe.js";
-import type { Server } from "../../core/server/server.js";
-import type { ServerStatus } from "../../core/server/status.js";
-import { formatBallot } from "../../paxos/terms/ballot.js";
-import { formatClusterId } from "../../paxos/terms/ids.js";
-import { Admin, type StatusResponse, StatusResponseSchema } from "../gen/admin_pb.js";
-import { cold, type Rpc } from "../rpc/rpc.js";
-import type { Who } from "../rpc/who.js";
+import { canonicalOf } from "../../base/address.ts";
+import { LEVEL_MAX } from "../../base/levels.ts";
+import { NOBODY } from "../../core/kv/auth/model.ts";
+import { checkRoot } from "../../core/kv/auth/rights.ts";
+import { PROBE_MS } from "../../core/server/requests/probe.ts";
+import type { Server } from "../../core/server/server.ts";
+import type { ServerStatus } from "../../core/server/status.ts";
+import { formatBallot } from "../../paxos/terms/ballot.ts";
+import { formatClusterId } from "../../paxos/terms/ids.ts";
+import { Admin, type StatusResponse, StatusResponseSchema } from "../gen/admin_pb.ts";
+import { cold, type Rpc } from "../rpc/rpc.ts";
+import type { Who } from "../rpc/who.ts";
 
 /** Facts about the process around the server. `memoryBytes`: resident memory; `isBreakable`: see StatusResponse. */
 export type ProcessFacts = {

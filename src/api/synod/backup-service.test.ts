@@ -6,21 +6,21 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import { ZERO_HASH } from "../../base/hash64.js";
-import { utf8Encode } from "../../base/utf8.js";
-import { revision } from "../../core/kv/model.js";
-import type { ReadWaiter } from "../../core/server/requests/reads.js";
-import { StoreError } from "../../core/server/terms/store-error.js";
-import { callerOf } from "../../grpc/terms/caller.js";
-import type { CancelReason, ServerStream, StreamHandler } from "../../grpc/terms/service.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { NodeClock } from "../../main/adapters/node-clock.js";
-import { genesisConfiguration } from "../../paxos/terms/configuration.js";
-import { address, clusterId, diskId, formatClusterId, slot } from "../../paxos/terms/ids.js";
-import { BackupPartSchema, BackupRequestSchema, type TargetSchema } from "../gen/admin_pb.js";
-import { type BackupServer, BackupStreams } from "../rpc/long/backup-streams.js";
-import { handlersOf } from "../testing/handlers.js";
-import { type BackupSource, backupService } from "./backup-service.js";
+import { ZERO_HASH } from "../../base/hash64.ts";
+import { utf8Encode } from "../../base/utf8.ts";
+import { revision } from "../../core/kv/model.ts";
+import type { ReadWaiter } from "../../core/server/requests/reads.ts";
+import { StoreError } from "../../core/server/terms/store-error.ts";
+import { callerOf } from "../../grpc/terms/caller.ts";
+import type { CancelReason, ServerStream, StreamHandler } from "../../grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { NodeClock } from "../../main/adapters/node-clock.ts";
+import { genesisConfiguration } from "../../paxos/terms/configuration.ts";
+import { address, clusterId, diskId, formatClusterId, slot } from "../../paxos/terms/ids.ts";
+import { BackupPartSchema, BackupRequestSchema, type TargetSchema } from "../gen/admin_pb.ts";
+import { type BackupServer, BackupStreams } from "../rpc/long/backup-streams.ts";
+import { handlersOf } from "../testing/handlers.ts";
+import { type BackupSource, backupService } from "./backup-service.ts";
 
 const STALL_MS = 150;
 /** Longer than any backup here takes. */

@@ -1,19 +1,19 @@
 /** Backup of synod.Admin: a finished file, in parts. It must include every write that was acknowledged before the call. */
 
-import { sha256 } from "../../base/native.js";
-import { LONG_SLICE_UNITS } from "../../base/slices.js";
-import { MICROS_A_MILLI } from "../../base/time.js";
-import type { Server } from "../../core/server/server.js";
-import type { Backup } from "../../core/server/snapshots/backup.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { Admin, BackupPartSchema, BackupRequestSchema } from "../gen/admin_pb.js";
-import { REQUEST_MS_MAX } from "../rpc/calls.js";
-import { serverStream } from "../rpc/handlers.js";
-import type { BackupStreams, Messages, OpenBackup } from "../rpc/long/backup-streams.js";
-import { decodeOr, encode } from "../rpc/messages.js";
-import { type Rpc, streaming } from "../rpc/rpc.js";
-import { ofStoreError } from "../rpc/terms/synod-errors.js";
-import { type Here, targetProblem } from "./target.js";
+import { sha256 } from "../../base/native.ts";
+import { LONG_SLICE_UNITS } from "../../base/slices.ts";
+import { MICROS_A_MILLI } from "../../base/time.ts";
+import type { Server } from "../../core/server/server.ts";
+import type { Backup } from "../../core/server/snapshots/backup.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { Admin, BackupPartSchema, BackupRequestSchema } from "../gen/admin_pb.ts";
+import { REQUEST_MS_MAX } from "../rpc/calls.ts";
+import { serverStream } from "../rpc/handlers.ts";
+import type { BackupStreams, Messages, OpenBackup } from "../rpc/long/backup-streams.ts";
+import { decodeOr, encode } from "../rpc/messages.ts";
+import { type Rpc, streaming } from "../rpc/rpc.ts";
+import { ofStoreError } from "../rpc/terms/synod-errors.ts";
+import { type Here, targetProblem } from "./target.ts";
 
 /** The public part of a Backup. */
 export type BackupSource = Pick<Backup, keyof Backup>;

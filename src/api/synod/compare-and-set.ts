@@ -1,15 +1,15 @@
 /** CompareAndSet as a transaction of the state machine, and its reply as a response. */
 
-import { assert } from "../../base/assert.js";
-import { isUtf8 } from "../../base/native.js";
-import type { Compare, TxnRequest } from "../../core/kv/model.js";
-import type { Reply } from "../../core/kv/operations/reply.js";
-import { CompareAndSetResponseSchema } from "../gen/keyvaluestore_pb.js";
-import { valuesIn } from "../rpc/long/forms.js";
-import { LongAnswer } from "../rpc/long/long-answer.js";
-import { items, message } from "../rpc/long/parts.js";
-import { encode, LENIENT } from "../rpc/messages.js";
-import type { Clocked } from "../rpc/per-server.js";
+import { assert } from "../../base/assert.ts";
+import { isUtf8 } from "../../base/native.ts";
+import type { Compare, TxnRequest } from "../../core/kv/model.ts";
+import type { Reply } from "../../core/kv/operations/reply.ts";
+import { CompareAndSetResponseSchema } from "../gen/keyvaluestore_pb.ts";
+import { valuesIn } from "../rpc/long/forms.ts";
+import { LongAnswer } from "../rpc/long/long-answer.ts";
+import { items, message } from "../rpc/long/parts.ts";
+import { encode, LENIENT } from "../rpc/messages.ts";
+import type { Clocked } from "../rpc/per-server.ts";
 
 /** The field of a CompareAndSetResponse. */
 const CURRENT = valuesIn(2);

@@ -1,13 +1,13 @@
 /** The choice of a coordinator by an operator: checks the successor, and asks the server that has to give way. Two calls use it, one on each port. */
 
-import type { Server } from "../../core/server/server.js";
-import type { Metadata } from "../../grpc/terms/metadata.js";
-import { pathOf } from "../../grpc/terms/path.js";
-import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
-import type { Address } from "../../paxos/terms/ids.js";
-import { MultiPaxos } from "../gen/keyvaluestore_pb.js";
-import { encode } from "../rpc/messages.js";
-import type { ApiError } from "../rpc/terms/synod-errors.js";
+import type { Server } from "../../core/server/server.ts";
+import type { Metadata } from "../../grpc/terms/metadata.ts";
+import { pathOf } from "../../grpc/terms/path.ts";
+import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.ts";
+import type { Address } from "../../paxos/terms/ids.ts";
+import { MultiPaxos } from "../gen/keyvaluestore_pb.ts";
+import { encode } from "../rpc/messages.ts";
+import type { ApiError } from "../rpc/terms/synod-errors.ts";
 
 /** How long an election is waited for, unless the client's deadline is nearer. */
 export const ELECT_WAIT_MS = 3000;

@@ -2,8 +2,8 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { CompareAndSetRequestSchema, GetResponseSchema, PutRequestSchema } from "../gen/keyvaluestore_pb.js";
-import { decodeKeyValue, encodeSlice } from "./key-value-codec.js";
+import { CompareAndSetRequestSchema, GetResponseSchema, PutRequestSchema } from "../gen/keyvaluestore_pb.ts";
+import { decodeKeyValue, encodeSlice } from "./key-value-codec.ts";
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);

@@ -3,9 +3,9 @@
  * Protobuf's rules hold: fields in any order, the last occurrence of a field wins, unknown fields are skipped, an absent one is empty.
  * Nothing here copies a key or value; what is returned is valid only as long as the input is.
  */
-import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
-import { bytesTag, FieldReader, numberTag } from "../../base/field-reader.js";
-import { FieldWriter, fieldBytes } from "../../base/field-writer.js";
+import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.ts";
+import { bytesTag, FieldReader, numberTag } from "../../base/field-reader.ts";
+import { FieldWriter, fieldBytes } from "../../base/field-writer.ts";
 
 /** The fields of the requests. Bytes that a message lacks are empty, numbers are 0. */
 export type KeyValue = {

@@ -3,21 +3,21 @@
  * value copied once. It must answer every call exactly once, and never hold a view into a request after its handler returned.
  */
 
-import { EMPTY_BYTES } from "../../base/bytes.js";
-import { isUtf8 } from "../../base/native.js";
-import { newFound } from "../../core/kv/model.js";
-import type { Command } from "../../core/kv/operations/command.js";
-import type { Reply } from "../../core/kv/operations/reply.js";
-import type { Server } from "../../core/server/server.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { type Call, type RawHandler, ReadCall, refuseWrite, WriteCall } from "../rpc/calls.js";
-import { valuesIn } from "../rpc/long/forms.js";
-import { copyBytesMax, LongAnswer } from "../rpc/long/long-answer.js";
-import { items, message } from "../rpc/long/parts.js";
-import { readWriteNumber, SessionTokens } from "../rpc/session-token.js";
-import { type ApiError, tooLargeRequest } from "../rpc/terms/synod-errors.js";
-import { compareAndSetTxn, encodeCompareAndSet } from "./compare-and-set.js";
-import { decodeKeyValue, encodeSlice, type KeyValue } from "./key-value-codec.js";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { isUtf8 } from "../../base/native.ts";
+import { newFound } from "../../core/kv/model.ts";
+import type { Command } from "../../core/kv/operations/command.ts";
+import type { Reply } from "../../core/kv/operations/reply.ts";
+import type { Server } from "../../core/server/server.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { type Call, type RawHandler, ReadCall, refuseWrite, WriteCall } from "../rpc/calls.ts";
+import { valuesIn } from "../rpc/long/forms.ts";
+import { copyBytesMax, LongAnswer } from "../rpc/long/long-answer.ts";
+import { items, message } from "../rpc/long/parts.ts";
+import { readWriteNumber, SessionTokens } from "../rpc/session-token.ts";
+import { type ApiError, tooLargeRequest } from "../rpc/terms/synod-errors.ts";
+import { compareAndSetTxn, encodeCompareAndSet } from "./compare-and-set.ts";
+import { decodeKeyValue, encodeSlice, type KeyValue } from "./key-value-codec.ts";
 
 export type KeyValueLimits = {
   readonly maxKeyBytes: number;

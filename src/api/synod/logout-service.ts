@@ -1,19 +1,19 @@
 /** The calls by which the web page ends a token, and learns that its own has ended. */
 
-import { MILLIS_A_SECOND } from "../../base/time.js";
-import { SERVER } from "../../core/kv/auth/model.js";
-import { type EndedLink, logoutLeaseOf } from "../../core/kv/leases/logout-leases.js";
-import { LEASE_TTL_SECONDS_MAX } from "../../core/kv/limits.js";
-import type { Reply } from "../../core/kv/operations/reply.js";
-import type { Server } from "../../core/server/server.js";
-import type { StoreError } from "../../core/server/terms/store-error.js";
-import { metadataFromFields } from "../../grpc/terms/metadata.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { Admin } from "../gen/admin_pb.js";
-import { isFailure, type Logins, TOKEN_LENGTH_MAX } from "../rpc/auth/logins.js";
-import type { Call } from "../rpc/calls.js";
-import { cold, type Rpc } from "../rpc/rpc.js";
-import { ofStoreError, Refusal } from "../rpc/terms/etcd-errors.js";
+import { MILLIS_A_SECOND } from "../../base/time.ts";
+import { SERVER } from "../../core/kv/auth/model.ts";
+import { type EndedLink, logoutLeaseOf } from "../../core/kv/leases/logout-leases.ts";
+import { LEASE_TTL_SECONDS_MAX } from "../../core/kv/limits.ts";
+import type { Reply } from "../../core/kv/operations/reply.ts";
+import type { Server } from "../../core/server/server.ts";
+import type { StoreError } from "../../core/server/terms/store-error.ts";
+import { metadataFromFields } from "../../grpc/terms/metadata.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { Admin } from "../gen/admin_pb.ts";
+import { isFailure, type Logins, TOKEN_LENGTH_MAX } from "../rpc/auth/logins.ts";
+import type { Call } from "../rpc/calls.ts";
+import { cold, type Rpc } from "../rpc/rpc.ts";
+import { ofStoreError, Refusal } from "../rpc/terms/etcd-errors.ts";
 
 /** How much longer than its link a logout is kept, for servers whose clocks are behind. */
 const CLOCK_SLACK_SECONDS = 3600;

@@ -3,16 +3,16 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
-import type { ChangeOutcome } from "../../core/server/requests/changes.js";
-import { callerOf } from "../../grpc/terms/caller.js";
-import type { Responder, UnaryHandler } from "../../grpc/terms/service.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { type Address, address, clusterId, replicaId, slot } from "../../paxos/terms/ids.js";
-import type { MembershipChange } from "../../paxos/terms/message.js";
-import type { Member } from "../../paxos/views/status.js";
-import { ChangeMembersRequestSchema, ChangeMembersResponseSchema, HandoverRequestSchema, HandoverResponseSchema } from "../gen/admin_pb.js";
-import { handlersOf } from "../testing/handlers.js";
-import { type MemberServiceOptions, memberService } from "./member-service.js";
+import type { ChangeOutcome } from "../../core/server/requests/changes.ts";
+import { callerOf } from "../../grpc/terms/caller.ts";
+import type { Responder, UnaryHandler } from "../../grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { type Address, address, clusterId, replicaId, slot } from "../../paxos/terms/ids.ts";
+import type { MembershipChange } from "../../paxos/terms/message.ts";
+import type { Member } from "../../paxos/views/status.ts";
+import { ChangeMembersRequestSchema, ChangeMembersResponseSchema, HandoverRequestSchema, HandoverResponseSchema } from "../gen/admin_pb.ts";
+import { handlersOf } from "../testing/handlers.ts";
+import { type MemberServiceOptions, memberService } from "./member-service.ts";
 
 const [A, B, C, D] = ["127.0.0.1:9000", "127.0.0.1:9001", "127.0.0.1:9002", "127.0.0.1:9003"].map(address) as [
   Address,

@@ -3,18 +3,18 @@
  * decides whether the change would leave a quorum.
  */
 
-import { parseAddress } from "../../base/address.js";
-import { LEVEL_MAX, LEVEL_MIN } from "../../base/levels.js";
-import type { Server } from "../../core/server/server.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { type Address, address as addressOf, replicaId } from "../../paxos/terms/ids.js";
-import type { MembershipChange } from "../../paxos/terms/message.js";
-import { Admin, type ChangeMembersRequest } from "../gen/admin_pb.js";
-import type { Call } from "../rpc/calls.js";
-import { cold, type Rpc } from "../rpc/rpc.js";
-import { Refusal, refuseIf } from "../rpc/terms/etcd-errors.js";
-import { ELECT_WAIT_MS, type ElectOptions, type ElectServer, electCoordinator, successorProblem } from "./elect.js";
-import { targetProblem } from "./target.js";
+import { parseAddress } from "../../base/address.ts";
+import { LEVEL_MAX, LEVEL_MIN } from "../../base/levels.ts";
+import type { Server } from "../../core/server/server.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { type Address, address as addressOf, replicaId } from "../../paxos/terms/ids.ts";
+import type { MembershipChange } from "../../paxos/terms/message.ts";
+import { Admin, type ChangeMembersRequest } from "../gen/admin_pb.ts";
+import type { Call } from "../rpc/calls.ts";
+import { cold, type Rpc } from "../rpc/rpc.ts";
+import { Refusal, refuseIf } from "../rpc/terms/etcd-errors.ts";
+import { ELECT_WAIT_MS, type ElectOptions, type ElectServer, electCoordinator, successorProblem } from "./elect.ts";
+import { targetProblem } from "./target.ts";
 
 /** A client hears the reason this long before its own deadline, ms. */
 const ANSWER_AHEAD_MS = 200;

@@ -2,17 +2,17 @@
 
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import type { UnaryReply } from "../../grpc/channel.js";
-import { callerOf } from "../../grpc/terms/caller.js";
-import type { Metadata } from "../../grpc/terms/metadata.js";
-import type { Responder } from "../../grpc/terms/service.js";
-import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
-import { type Address, address, replicaId } from "../../paxos/terms/ids.js";
-import { ElectCoordinatorRequestSchema } from "../gen/keyvaluestore_pb.js";
-import { encode } from "../rpc/messages.js";
-import { handlersOf } from "../testing/handlers.js";
-import type { ElectServer } from "./elect.js";
-import { multiPaxosService } from "./multi-paxos-service.js";
+import type { UnaryReply } from "../../grpc/channel.ts";
+import { callerOf } from "../../grpc/terms/caller.ts";
+import type { Metadata } from "../../grpc/terms/metadata.ts";
+import type { Responder } from "../../grpc/terms/service.ts";
+import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.ts";
+import { type Address, address, replicaId } from "../../paxos/terms/ids.ts";
+import { ElectCoordinatorRequestSchema } from "../gen/keyvaluestore_pb.ts";
+import { encode } from "../rpc/messages.ts";
+import { handlersOf } from "../testing/handlers.ts";
+import type { ElectServer } from "./elect.ts";
+import { multiPaxosService } from "./multi-paxos-service.ts";
 
 const A = address("127.0.0.1:9000");
 const B = address("127.0.0.1:9001");

@@ -1,14 +1,14 @@
 /** The calls of the service MultiPaxos that an operator may make by hand. The stream of the protocol itself is the network adapter's. */
 
-import { EMPTY_BYTES } from "../../base/bytes.js";
-import type { Caller } from "../../grpc/terms/caller.js";
-import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { address as addressOf } from "../../paxos/terms/ids.js";
-import { MultiPaxos } from "../gen/keyvaluestore_pb.js";
-import { cold, type Rpc, raw } from "../rpc/rpc.js";
-import { Refusal, refuseIf } from "../rpc/terms/etcd-errors.js";
-import { ASKED_BY_SERVER, ELECT_WAIT_MS, type ElectOptions, electCoordinator, successorProblem } from "./elect.js";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import type { Caller } from "../../grpc/terms/caller.ts";
+import { type Metadata, metadataGet } from "../../grpc/terms/metadata.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { address as addressOf } from "../../paxos/terms/ids.ts";
+import { MultiPaxos } from "../gen/keyvaluestore_pb.ts";
+import { cold, type Rpc, raw } from "../rpc/rpc.ts";
+import { Refusal, refuseIf } from "../rpc/terms/etcd-errors.ts";
+import { ASKED_BY_SERVER, ELECT_WAIT_MS, type ElectOptions, electCoordinator, successorProblem } from "./elect.ts";
 
 export type MultiPaxosOptions = ElectOptions & {
   /** Why a caller whose certificate may be a user's is not taken for a server; null if it is. */

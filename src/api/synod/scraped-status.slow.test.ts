@@ -1,10 +1,10 @@
 /** The status behind the metrics, in virtual time: it waits for no probe, and still learns that a voter is stuck. */
 import { equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../sim/testing/test-cluster.js";
-import { present } from "../../base/assert.js";
-import { PROBE_MS } from "../../core/server/requests/probe.js";
-import { scrapedStatus } from "./admin-service.js";
+import { TestCluster } from "../../../sim/testing/test-cluster.ts";
+import { present } from "../../base/assert.ts";
+import { PROBE_MS } from "../../core/server/requests/probe.ts";
+import { scrapedStatus } from "./admin-service.ts";
 
 test("scrapes share one probe, and tell of a stuck voter until a probe passes", async () => {
   const cluster = await TestCluster.started(3, { quorum: "majority" });

@@ -3,16 +3,16 @@
  * anything is written, so that this answer always means that the call did nothing.
  */
 
-import { EMPTY_BYTES } from "../../base/bytes.js";
-import { SESSION_OUTSTANDING_MAX, SESSION_SECRET_BYTES } from "../../core/kv/limits.js";
-import type { Reply } from "../../core/kv/operations/reply.js";
-import type { Random } from "../../core/ports/random.js";
-import type { Server } from "../../core/server/server.js";
-import { CloseSessionRequestSchema, KeyValueStore, RegisterSessionResponseSchema } from "../gen/keyvaluestore_pb.js";
-import { type Call, type RawHandler, refuseWrite, WriteCall } from "../rpc/calls.js";
-import { decodeOr, encode } from "../rpc/messages.js";
-import { type Rpc, raw } from "../rpc/rpc.js";
-import { problemOf, SESSION_TOKEN_BYTES, SessionTokens } from "../rpc/session-token.js";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { SESSION_OUTSTANDING_MAX, SESSION_SECRET_BYTES } from "../../core/kv/limits.ts";
+import type { Reply } from "../../core/kv/operations/reply.ts";
+import type { Random } from "../../core/ports/random.ts";
+import type { Server } from "../../core/server/server.ts";
+import { CloseSessionRequestSchema, KeyValueStore, RegisterSessionResponseSchema } from "../gen/keyvaluestore_pb.ts";
+import { type Call, type RawHandler, refuseWrite, WriteCall } from "../rpc/calls.ts";
+import { decodeOr, encode } from "../rpc/messages.ts";
+import { type Rpc, raw } from "../rpc/rpc.ts";
+import { problemOf, SESSION_TOKEN_BYTES, SessionTokens } from "../rpc/session-token.ts";
 
 /** The part of a server that the handlers use. */
 export type SessionBackend = Pick<Server, "submit" | "read" | "store" | "identity">;

@@ -1,9 +1,9 @@
 /** Which cluster an operator's call is meant for: `synod status` shows it, and the call names it. */
 
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { type ClusterId, formatClusterId } from "../../paxos/terms/ids.js";
-import type { Target } from "../gen/admin_pb.js";
-import type { ApiError } from "../rpc/terms/synod-errors.js";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { type ClusterId, formatClusterId } from "../../paxos/terms/ids.ts";
+import type { Target } from "../gen/admin_pb.ts";
+import type { ApiError } from "../rpc/terms/synod-errors.ts";
 
 /** The cluster as this server knows it; no configuration before the founding. */
 export type Here = { readonly clusterId: ClusterId; readonly configuration: { readonly epoch: number } | null };

@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Caller, callerOf } from "../../grpc/terms/caller.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { type Outcome, UnaryCall } from "../../main/http/unary-call.js";
-import { barAt } from "../rpc/access.js";
-import type { ApiError } from "../rpc/terms/synod-errors.js";
-import { handlersOf } from "../testing/handlers.js";
-import { trialService } from "./trial-service.js";
+import { type Caller, callerOf } from "../../grpc/terms/caller.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { type Outcome, UnaryCall } from "../../main/http/unary-call.ts";
+import { barAt } from "../rpc/access.ts";
+import type { ApiError } from "../rpc/terms/synod-errors.ts";
+import { handlersOf } from "../testing/handlers.ts";
+import { trialService } from "./trial-service.ts";
 
 const FAULT = "/synod.Trial/Fault";
 const SECRET = { kind: "secret", fingerprint: "f" } as const;

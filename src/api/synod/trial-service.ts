@@ -3,11 +3,11 @@
  * Programs on other machines are turned away, whatever they can prove: breaking a cluster is for the local user only.
  */
 
-import { pathOf } from "../../grpc/terms/path.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { Trial } from "../gen/trial_pb.js";
-import { type Rpc, raw } from "../rpc/rpc.js";
-import type { ApiError } from "../rpc/terms/synod-errors.js";
+import { pathOf } from "../../grpc/terms/path.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { Trial } from "../gen/trial_pb.ts";
+import { type Rpc, raw } from "../rpc/rpc.ts";
+import type { ApiError } from "../rpc/terms/synod-errors.ts";
 
 /** Passes the named method on to be answered. It may keep `message`. */
 export type TrialCall = (method: string, message: Uint8Array) => Promise<Uint8Array | ApiError>;

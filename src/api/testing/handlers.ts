@@ -1,14 +1,14 @@
 /** The handlers of calls without the gate before them, as they behave while users are off. */
 
-import { AuthTable } from "../../core/kv/auth/auth-table.js";
-import type { Caller } from "../../grpc/terms/caller.js";
-import type { Metadata } from "../../grpc/terms/metadata.js";
-import type { Handlers, StreamHandler, UnaryHandler } from "../../grpc/terms/service.js";
-import { NodeClock } from "../../main/adapters/node-clock.js";
-import { unaryStarter } from "../rpc/handlers.js";
-import type { Rpc } from "../rpc/rpc.js";
-import { ANONYMOUS } from "../rpc/terms/identity.js";
-import { type AuthContext, Who } from "../rpc/who.js";
+import { AuthTable } from "../../core/kv/auth/auth-table.ts";
+import type { Caller } from "../../grpc/terms/caller.ts";
+import type { Metadata } from "../../grpc/terms/metadata.ts";
+import type { Handlers, StreamHandler, UnaryHandler } from "../../grpc/terms/service.ts";
+import { NodeClock } from "../../main/adapters/node-clock.ts";
+import { unaryStarter } from "../rpc/handlers.ts";
+import type { Rpc } from "../rpc/rpc.ts";
+import { ANONYMOUS } from "../rpc/terms/identity.ts";
+import { type AuthContext, Who } from "../rpc/who.ts";
 
 const nothing = (): void => {};
 const guard: AuthContext = {

@@ -1,9 +1,9 @@
 /** Random messages of any type, for tests that compare our codecs with protobuf-es. Values crowd around the edges of their types. */
 import { create, type DescField, type DescFile, type DescMessage, type Message, ScalarType } from "@bufbuild/protobuf";
 import { nestedTypes } from "@bufbuild/protobuf/reflect";
-import { nextChance, nextInt, nextU32, type Prng } from "../../base/prng.js";
-import { randomBytes } from "../../base/testing/mutation.js";
-import { FILES } from "../rpc/catalog.js";
+import { nextChance, nextInt, nextU32, type Prng } from "../../base/prng.ts";
+import { randomBytes } from "../../base/testing/mutation.ts";
+import { FILES } from "../rpc/catalog.ts";
 
 const DEPTH_MAX = 4;
 const LETTERS = ["a", "Z", " ", "0", "\0", "\x7f", "\x80", "é", "\ufeff", "語", "😀", '"', "\\"];

@@ -1,10 +1,10 @@
 /** The declared calls of both ports, for tests that go through all of them. */
-import { TestCluster } from "../../../sim/testing/test-cluster.js";
-import type { ServerConfig } from "../../core/server/terms/config.js";
-import { randomOf } from "../../core/server/testing/random-of.js";
-import type { Rpc } from "../rpc/rpc.js";
-import { clientRpcs, paxosRpcs, type ServicesOptions } from "../services.js";
-import { usersOf } from "./users-of.js";
+import { TestCluster } from "../../../sim/testing/test-cluster.ts";
+import type { ServerConfig } from "../../core/server/terms/config.ts";
+import { randomOf } from "../../core/server/testing/random-of.ts";
+import type { Rpc } from "../rpc/rpc.ts";
+import { clientRpcs, paxosRpcs, type ServicesOptions } from "../services.ts";
+import { usersOf } from "./users-of.ts";
 
 export async function declaredCalls(
   settings: Partial<ServerConfig> = {},

@@ -1,13 +1,13 @@
-import type { Server } from "../../core/server/server.js";
-import { LIMITS, type ServerConfig } from "../../core/server/terms/config.js";
-import { SILENT_LOGGER } from "../../core/server/terms/logger.js";
-import { secretOf } from "../../grpc/tls/secret.js";
-import { NodeClock } from "../../main/adapters/node-clock.js";
-import { NodeCrypto } from "../../main/adapters/node-crypto.js";
-import { NodeRandom } from "../../main/adapters/node-random.js";
-import { Audit } from "../rpc/audit/audit.js";
-import { Passwords } from "../rpc/auth/passwords.js";
-import { startUsers, type Users, type UsersOptions } from "../rpc/auth/users.js";
+import type { Server } from "../../core/server/server.ts";
+import { LIMITS, type ServerConfig } from "../../core/server/terms/config.ts";
+import { SILENT_LOGGER } from "../../core/server/terms/logger.ts";
+import { secretOf } from "../../grpc/tls/secret.ts";
+import { NodeClock } from "../../main/adapters/node-clock.ts";
+import { NodeCrypto } from "../../main/adapters/node-crypto.ts";
+import { NodeRandom } from "../../main/adapters/node-random.ts";
+import { Audit } from "../rpc/audit/audit.ts";
+import { Passwords } from "../rpc/auth/passwords.ts";
+import { startUsers, type Users, type UsersOptions } from "../rpc/auth/users.ts";
 
 export function nodePorts() {
   return { clock: new NodeClock(), random: new NodeRandom(), crypto: new NodeCrypto() };

@@ -1,6 +1,6 @@
 /** Damage to bytes, as a value that a test can draw, print and repeat. Never changes the bytes that it is given. */
-import { concatBytes } from "../bytes.js";
-import { nextInt, type Prng } from "../prng.js";
+import { concatBytes } from "../bytes.ts";
+import { nextInt, type Prng } from "../prng.ts";
 
 /** One change at byte `at`. */
 export type Mutation =

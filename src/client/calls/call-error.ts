@@ -1,9 +1,9 @@
 /** Turns the end of a failed call into a `StoreError`. It must never call an outcome "not-applied" without proof. */
-import type { CallStatus } from "../../grpc/channel.js";
-import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
-import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
-import { isRefusedProof } from "../../grpc/tls/reasons.js";
-import { type Outcome, StoreError, type StoreErrorCode } from "../error.js";
+import type { CallStatus } from "../../grpc/channel.ts";
+import { type Metadata, metadataGet } from "../../grpc/terms/metadata.ts";
+import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.ts";
+import { isRefusedProof } from "../../grpc/tls/reasons.ts";
+import { type Outcome, StoreError, type StoreErrorCode } from "../error.ts";
 
 /** The trailer in which Synod states the outcome of a failed write. */
 export const OUTCOME_TRAILER = "synod-outcome";

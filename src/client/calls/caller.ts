@@ -2,26 +2,26 @@
  * Makes the calls of one client: bounds them, queues them, logs in, fails over and reports them. It knows methods but not their meaning.
  * It must never apply a write twice.
  */
-import { parseAddress } from "../../base/address.js";
-import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
-import type { RequestOptions } from "../api.js";
-import { invalid, isPassing } from "../checks.js";
-import { StoreError } from "../error.js";
-import { runtime } from "../runtime.js";
-import { type Bounds, keepAlive, NEVER } from "../waiting.js";
-import { Cluster } from "../wire/etcd.js";
-import type { Method } from "../wire/protobuf.js";
-import { type Proofs, withDenial } from "./denial.js";
-import { Login } from "./login.js";
-import type { WriteAttempt } from "./numbered-write.js";
-import { withSize } from "./oversize.js";
-import { OwnCluster } from "./own-cluster.js";
-import { type RequestKind, Servers, type Steps } from "./servers.js";
-import { SessionWriter } from "./session.js";
-import { type CallerOptions, checkMs, dialled, type Settings, settingsOf } from "./settings.js";
-import { StartWait } from "./start-wait.js";
-import { Turnstile } from "./turnstile.js";
-import { WatchStarts } from "./watch-starts.js";
+import { parseAddress } from "../../base/address.ts";
+import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.ts";
+import type { RequestOptions } from "../api.ts";
+import { invalid, isPassing } from "../checks.ts";
+import { StoreError } from "../error.ts";
+import { runtime } from "../runtime.ts";
+import { type Bounds, keepAlive, NEVER } from "../waiting.ts";
+import { Cluster } from "../wire/etcd.ts";
+import type { Method } from "../wire/protobuf.ts";
+import { type Proofs, withDenial } from "./denial.ts";
+import { Login } from "./login.ts";
+import type { WriteAttempt } from "./numbered-write.ts";
+import { withSize } from "./oversize.ts";
+import { OwnCluster } from "./own-cluster.ts";
+import { type RequestKind, Servers, type Steps } from "./servers.ts";
+import { SessionWriter } from "./session.ts";
+import { type CallerOptions, checkMs, dialled, type Settings, settingsOf } from "./settings.ts";
+import { StartWait } from "./start-wait.ts";
+import { Turnstile } from "./turnstile.ts";
+import { WatchStarts } from "./watch-starts.ts";
 
 /** The public options of a request, and more for requests that the client makes by itself. */
 export type CallOptions = RequestOptions & {

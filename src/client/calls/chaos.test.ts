@@ -5,12 +5,12 @@
  */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { nextChance, nextInt, seedPrng } from "../../base/prng.js";
-import { SEED, SLOW } from "../../base/testing/run-settings.js";
-import { StoreError } from "../error.js";
-import { FakeSessions } from "../testing/fake-server.js";
-import { Putter } from "../testing/putter.js";
-import { LATE_MS, startUnrulyServer, type UnrulyWorld } from "../testing/unruly-server.js";
+import { nextChance, nextInt, seedPrng } from "../../base/prng.ts";
+import { SEED, SLOW } from "../../base/testing/run-settings.ts";
+import { StoreError } from "../error.ts";
+import { FakeSessions } from "../testing/fake-server.ts";
+import { Putter } from "../testing/putter.ts";
+import { LATE_MS, startUnrulyServer, type UnrulyWorld } from "../testing/unruly-server.ts";
 
 const WRITES = 2000;
 const CALLERS = 40;

@@ -1,13 +1,13 @@
 /** Calls to one server. It must never choose another server, nor repeat a call that the server may have seen. */
-import type { CallOptions, CallStatus, Channel, ClientStream, ClientStreamEvents } from "../../grpc/channel.js";
-import { EMPTY_METADATA, HAS_OTHER_SERVERS, type Metadata } from "../../grpc/terms/metadata.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { StoreError } from "../error.js";
-import { runtime } from "../runtime.js";
-import type { Method } from "../wire/protobuf.js";
-import { fromCallStatus, REQUEST_TOO_LARGE } from "./call-error.js";
-import { type DialBounds, Line, type LineSettings } from "./line.js";
-import type { OwnCluster } from "./own-cluster.js";
+import type { CallOptions, CallStatus, Channel, ClientStream, ClientStreamEvents } from "../../grpc/channel.ts";
+import { EMPTY_METADATA, HAS_OTHER_SERVERS, type Metadata } from "../../grpc/terms/metadata.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { StoreError } from "../error.ts";
+import { runtime } from "../runtime.ts";
+import type { Method } from "../wire/protobuf.ts";
+import { fromCallStatus, REQUEST_TOO_LARGE } from "./call-error.ts";
+import { type DialBounds, Line, type LineSettings } from "./line.ts";
+import type { OwnCluster } from "./own-cluster.ts";
 
 /** A streaming call, and the connection that carries it. */
 export type OpenStream = { readonly stream: ClientStream; readonly channel: Pick<Channel, "usable"> };

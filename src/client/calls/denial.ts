@@ -2,12 +2,12 @@
  * Completes a refusal for lack of a right. Servers say only "permission denied", because etcd's clients compare that text, so the client
  * adds who asked for what. It must never name a value.
  */
-import { commonNameOf } from "../../grpc/tls/certificate.js";
-import { StoreError } from "../error.js";
-import { type DeleteRangeRequest, KV, Lease, type PutRequest, type TxnRequest, Watch } from "../wire/etcd.js";
-import { asBuffer, FIRST_KEY, prefixSpan, type Span } from "../wire/keys.js";
-import { hasServerCode } from "./call-error.js";
-import type { SecuritySource } from "./security.js";
+import { commonNameOf } from "../../grpc/tls/certificate.ts";
+import { StoreError } from "../error.ts";
+import { type DeleteRangeRequest, KV, Lease, type PutRequest, type TxnRequest, Watch } from "../wire/etcd.ts";
+import { asBuffer, FIRST_KEY, prefixSpan, type Span } from "../wire/keys.ts";
+import { hasServerCode } from "./call-error.ts";
+import type { SecuritySource } from "./security.ts";
 
 /** A right that a request needs. */
 export type Need = Required<Span> & { readonly right: "read" | "write" };

@@ -8,11 +8,11 @@ import { constants, createServer, type Http2Server, type Http2Session, type Serv
 import { createServer as createTcpServer, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { promisify } from "node:util";
-import { encodeFrame, FRAME } from "../../grpc/http2/frames.js";
-import { failure } from "../testing/failure.js";
-import { Putter, type PutterOptions } from "../testing/putter.js";
-import { KV } from "../wire/etcd.js";
-import { readStream } from "./read-stream.js";
+import { encodeFrame, FRAME } from "../../grpc/http2/frames.ts";
+import { failure } from "../testing/failure.ts";
+import { Putter, type PutterOptions } from "../testing/putter.ts";
+import { KV } from "../wire/etcd.ts";
+import { readStream } from "./read-stream.ts";
 
 const GRPC_HEADERS = { ":status": 200, "content-type": "application/grpc" };
 const EMPTY_MESSAGE = Buffer.alloc(5);

@@ -2,13 +2,13 @@
  * The line to one server: dials on demand, and lets calls wait until a connection has room for them. It must never make a call before the
  * server has spoken, so a call that fails here certainly had no effect.
  */
-import { splitAddress } from "../../base/address.js";
-import type { Channel } from "../../grpc/channel.js";
-import { DIAL_AGAIN, type Security } from "../../grpc/tls/client.js";
-import { StoreError, type StoreErrorCode } from "../error.js";
-import { runtime } from "../runtime.js";
-import { type Bounds, redial, waitFor, within } from "../waiting.js";
-import { MESSAGE_BYTES_MAX, type Settings } from "./settings.js";
+import { splitAddress } from "../../base/address.ts";
+import type { Channel } from "../../grpc/channel.ts";
+import { DIAL_AGAIN, type Security } from "../../grpc/tls/client.ts";
+import { StoreError, type StoreErrorCode } from "../error.ts";
+import { runtime } from "../runtime.ts";
+import { type Bounds, redial, waitFor, within } from "../waiting.ts";
+import { MESSAGE_BYTES_MAX, type Settings } from "./settings.ts";
 
 /** The settings that concern one connection. */
 export type LineSettings = Pick<Settings, "dialTimeoutMs" | "security" | "observe" | "requestBytesMax" | "responseBytesMax" | "dialAdvice">;

@@ -1,15 +1,15 @@
 /** Logs in to a store with users, and again when the token has expired. It must never put the password into an error. */
-import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
-import type { ConnectOptions } from "../api.js";
-import { invalid, messageOf } from "../checks.js";
-import { StoreError } from "../error.js";
-import { runtime } from "../runtime.js";
-import { type Bounds, backOff, within } from "../waiting.js";
-import { Auth } from "../wire/etcd.js";
-import { hasServerCode } from "./call-error.js";
-import type { RequestKind, Servers } from "./servers.js";
-import { type CallerOptions, isToken } from "./settings.js";
-import { Shared } from "./shared.js";
+import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.ts";
+import type { ConnectOptions } from "../api.ts";
+import { invalid, messageOf } from "../checks.ts";
+import { StoreError } from "../error.ts";
+import { runtime } from "../runtime.ts";
+import { type Bounds, backOff, within } from "../waiting.ts";
+import { Auth } from "../wire/etcd.ts";
+import { hasServerCode } from "./call-error.ts";
+import type { RequestKind, Servers } from "./servers.ts";
+import { type CallerOptions, isToken } from "./settings.ts";
+import { Shared } from "./shared.ts";
 
 type Credentials = NonNullable<ConnectOptions["login"]>;
 

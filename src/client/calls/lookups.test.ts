@@ -4,11 +4,11 @@ import dns, { type LookupOptions } from "node:dns";
 import { EventEmitter, once } from "node:events";
 import { type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { failure } from "../testing/failure.js";
-import { startFakeServer } from "../testing/fake-server.js";
-import { KV } from "../wire/etcd.js";
-import { Caller } from "./caller.js";
-import type { CallerOptions } from "./settings.js";
+import { failure } from "../testing/failure.ts";
+import { startFakeServer } from "../testing/fake-server.ts";
+import { KV } from "../wire/etcd.ts";
+import { Caller } from "./caller.ts";
+import type { CallerOptions } from "./settings.ts";
 
 const DIAL_MS = 200;
 const KEY = { key: Uint8Array.of(97) };

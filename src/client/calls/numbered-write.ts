@@ -1,14 +1,14 @@
 /** Sends one write under its number until it is answered or given up. Nothing of it may be sent after that. */
-import { onAbort } from "../../grpc/abort.js";
-import type { Metadata } from "../../grpc/terms/metadata.js";
-import { hasCode, isPassing } from "../checks.js";
-import { StoreError } from "../error.js";
-import type { Bounds } from "../waiting.js";
-import { Sessions } from "../wire/sessions.js";
-import { combine } from "./call-error.js";
-import type { AttemptBounds, Connection } from "./connection.js";
-import type { Attempt, Servers, Steps } from "./servers.js";
-import type { OpenWrite, WriteNumbers } from "./write-numbers.js";
+import { onAbort } from "../../grpc/abort.ts";
+import type { Metadata } from "../../grpc/terms/metadata.ts";
+import { hasCode, isPassing } from "../checks.ts";
+import { StoreError } from "../error.ts";
+import type { Bounds } from "../waiting.ts";
+import { Sessions } from "../wire/sessions.ts";
+import { combine } from "./call-error.ts";
+import type { AttemptBounds, Connection } from "./connection.ts";
+import type { Attempt, Servers, Steps } from "./servers.ts";
+import type { OpenWrite, WriteNumbers } from "./write-numbers.ts";
 
 /** One attempt of a write, with the metadata that it has to carry. */
 export type WriteAttempt<T> = (connection: Connection, bounds: AttemptBounds, metadata: Metadata) => Promise<T>;

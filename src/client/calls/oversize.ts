@@ -1,7 +1,7 @@
 /** Completes a refusal for size. Servers name neither their limit nor what they counted, because etcd's clients compare the text. */
-import { StoreError } from "../error.js";
-import type { TxnRequest } from "../wire/etcd.js";
-import { hasServerCode } from "./call-error.js";
+import { StoreError } from "../error.ts";
+import type { TxnRequest } from "../wire/etcd.ts";
+import { hasServerCode } from "./call-error.ts";
 
 /** `error` with the size of `request`, which has `bytes`, if it is such a refusal. */
 export function withSize(error: unknown, request: unknown, bytes: number): unknown {

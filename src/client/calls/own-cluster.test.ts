@@ -5,12 +5,12 @@ import { createServer, type Http2Session, type ServerHttp2Stream } from "node:ht
 import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { messagePrefix } from "../../base/message-prefix.js";
-import { failure } from "../testing/failure.js";
-import { KV, MemberList } from "../wire/etcd.js";
-import { method } from "../wire/protobuf.js";
-import { Caller } from "./caller.js";
-import type { CallerOptions } from "./settings.js";
+import { messagePrefix } from "../../base/message-prefix.ts";
+import { failure } from "../testing/failure.ts";
+import { KV, MemberList } from "../wire/etcd.ts";
+import { method } from "../wire/protobuf.ts";
+import { Caller } from "./caller.ts";
+import type { CallerOptions } from "./settings.ts";
 
 const KEY = { key: Uint8Array.of(97) };
 const [OURS, OTHER] = [7n, 8n];

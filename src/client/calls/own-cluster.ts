@@ -2,11 +2,11 @@
  * Keeps a client with one cluster, whoever takes over the addresses of its servers. The first answer names the cluster. From then on, a
  * connection must carry no request and no password before its server has given the same name.
  */
-import type { Channel } from "../../grpc/channel.js";
-import { hasCode, isPassing } from "../checks.js";
-import { StoreError } from "../error.js";
-import { Empty, header, Maintenance, type ResponseHeader } from "../wire/etcd.js";
-import { type Method, message, method } from "../wire/protobuf.js";
+import type { Channel } from "../../grpc/channel.ts";
+import { hasCode, isPassing } from "../checks.ts";
+import { StoreError } from "../error.ts";
+import { Empty, header, Maintenance, type ResponseHeader } from "../wire/etcd.ts";
+import { type Method, message, method } from "../wire/protobuf.ts";
 
 /** The code of a connection that was not used, because its server belongs to another cluster. */
 export const OTHER_CLUSTER = "EOTHERCLUSTER";

@@ -1,14 +1,14 @@
 /** A call with one request and many responses, such as a backup. Responses that nobody has asked for yet stay with the server. */
-import type { CallStatus } from "../../grpc/channel.js";
-import type { Metadata } from "../../grpc/terms/metadata.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { StoreError } from "../error.js";
-import { runtime } from "../runtime.js";
-import { type Bounds, keepAlive, waitFor } from "../waiting.js";
-import type { Method } from "../wire/protobuf.js";
-import { fromCallStatus } from "./call-error.js";
-import { boundsOf, type Caller, type CallOptions } from "./caller.js";
-import type { Connection } from "./connection.js";
+import type { CallStatus } from "../../grpc/channel.ts";
+import type { Metadata } from "../../grpc/terms/metadata.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { StoreError } from "../error.ts";
+import { runtime } from "../runtime.ts";
+import { type Bounds, keepAlive, waitFor } from "../waiting.ts";
+import type { Method } from "../wire/protobuf.ts";
+import { fromCallStatus } from "./call-error.ts";
+import { boundsOf, type Caller, type CallOptions } from "./caller.ts";
+import type { Connection } from "./connection.ts";
 
 /** `silenceMs`: how long the server may send no byte. */
 type Limits = { readonly silenceMs: number; readonly signal?: AbortSignal | undefined };

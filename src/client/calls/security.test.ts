@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { ServerCredentials } from "@grpc/grpc-js";
-import type { TlsOptions } from "../api.js";
-import { connect } from "../connect.js";
-import { failure } from "../testing/failure.js";
-import { startFakeServer } from "../testing/fake-server.js";
+import type { TlsOptions } from "../api.ts";
+import { connect } from "../connect.ts";
+import { failure } from "../testing/failure.ts";
+import { startFakeServer } from "../testing/fake-server.ts";
 
 const testdata = fileURLToPath(new URL("../../../../src/grpc/testdata", import.meta.url));
 const file = (name: string): Buffer => readFileSync(join(testdata, `${name}.pem`));

@@ -1,13 +1,13 @@
 /** Turns a client's options into the proofs that it shows and demands. Node's TLS is loaded only when it is used. */
-import { decodeFile, zeroBytesNote } from "../../base/encoding.js";
-import { pemProblem } from "../../base/pem.js";
-import type { Security } from "../../grpc/tls/client.js";
-import { parseSecrets } from "../../grpc/tls/secret.js";
-import type { ConnectOptions, TlsOptions } from "../api.js";
-import { invalid, messageOf } from "../checks.js";
-import { StoreError } from "../error.js";
-import { checkFields, TLS } from "../fields.js";
-import { UNUSABLE_TLS } from "./call-error.js";
+import { decodeFile, zeroBytesNote } from "../../base/encoding.ts";
+import { pemProblem } from "../../base/pem.ts";
+import type { Security } from "../../grpc/tls/client.ts";
+import { parseSecrets } from "../../grpc/tls/secret.ts";
+import type { ConnectOptions, TlsOptions } from "../api.ts";
+import { invalid, messageOf } from "../checks.ts";
+import { StoreError } from "../error.ts";
+import { checkFields, TLS } from "../fields.ts";
+import { UNUSABLE_TLS } from "./call-error.ts";
 
 /** Undefined means plain text. A function is asked for each new connection; `last` is its newest answer, if it keeps that. */
 export type SecuritySource = Security | undefined | ((() => Promise<Security>) & { readonly last?: Security });

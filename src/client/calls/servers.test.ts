@@ -6,13 +6,13 @@ import assert from "node:assert/strict";
 import { createServer } from "node:net";
 import { after, test } from "node:test";
 import { status } from "@grpc/grpc-js";
-import { StoreClient } from "../client.js";
-import { StoreError } from "../error.js";
-import { failure } from "../testing/failure.js";
-import { type FakeBehaviour, FakeFailure, type FakeServer, freePort, startFakeServer } from "../testing/fake-server.js";
-import { Caller } from "./caller.js";
-import { Servers } from "./servers.js";
-import { settingsOf } from "./settings.js";
+import { StoreClient } from "../client.ts";
+import { StoreError } from "../error.ts";
+import { failure } from "../testing/failure.ts";
+import { type FakeBehaviour, FakeFailure, type FakeServer, freePort, startFakeServer } from "../testing/fake-server.ts";
+import { Caller } from "./caller.ts";
+import { Servers } from "./servers.ts";
+import { settingsOf } from "./settings.ts";
 
 const cleanups: Array<() => void> = [];
 after(() => {

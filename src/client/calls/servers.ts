@@ -2,16 +2,16 @@
  * The servers that a client may ask, and the one loop that repeats a request: at the next server, or with a new token. It must never send
  * a write a second time unless that is safe: the write is repeatable, or the first attempt provably had no effect.
  */
-import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
-import { isPassing } from "../checks.js";
-import { type Outcome, StoreError } from "../error.js";
-import { runtime } from "../runtime.js";
-import { type Bounds, backOff } from "../waiting.js";
-import { combine, failedBy, isHandshakeRefused, isSilent } from "./call-error.js";
-import { type AttemptBounds, Connection } from "./connection.js";
-import { LOOKING_UP } from "./line.js";
-import { OTHER_CLUSTER, type OwnCluster } from "./own-cluster.js";
-import type { Settings } from "./settings.js";
+import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.ts";
+import { isPassing } from "../checks.ts";
+import { type Outcome, StoreError } from "../error.ts";
+import { runtime } from "../runtime.ts";
+import { type Bounds, backOff } from "../waiting.ts";
+import { combine, failedBy, isHandshakeRefused, isSilent } from "./call-error.ts";
+import { type AttemptBounds, Connection } from "./connection.ts";
+import { LOOKING_UP } from "./line.ts";
+import { OTHER_CLUSTER, type OwnCluster } from "./own-cluster.ts";
+import type { Settings } from "./settings.ts";
 
 /** One attempt of a request at one server. `isRepeat`: an earlier attempt may have applied the write. */
 export type Attempt<T> = (connection: Connection, bounds: AttemptBounds, token: Metadata, isRepeat: boolean) => Promise<T>;

@@ -7,8 +7,8 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { after, test } from "node:test";
 import { status } from "@grpc/grpc-js";
-import { StoreClient } from "../client.js";
-import { failure } from "../testing/failure.js";
+import { StoreClient } from "../client.ts";
+import { failure } from "../testing/failure.ts";
 import {
   FAKE_OUTSTANDING_MAX,
   type FakeBehaviour,
@@ -17,10 +17,10 @@ import {
   FakeSessions,
   freePort,
   startFakeServer,
-} from "../testing/fake-server.js";
-import { Caller } from "./caller.js";
-import { RENEWALS_MAX } from "./session.js";
-import type { CallerOptions } from "./settings.js";
+} from "../testing/fake-server.ts";
+import { Caller } from "./caller.ts";
+import { RENEWALS_MAX } from "./session.ts";
+import type { CallerOptions } from "./settings.ts";
 
 const cleanups: Array<() => void> = [];
 after(() => {

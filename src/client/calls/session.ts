@@ -2,18 +2,18 @@
  * The client's side of exactly-once writes (PROTOCOL §5.1). Each write gets a number in a session, and is repeated under that number until
  * it is answered. A write must never get a second number unless the first provably had no effect.
  */
-import type { Metadata } from "../../grpc/terms/metadata.js";
-import { hasCode } from "../checks.js";
-import { StoreError } from "../error.js";
-import { runtime } from "../runtime.js";
-import { type Bounds, halfwayTo, within } from "../waiting.js";
-import type { Method } from "../wire/protobuf.js";
-import { Sessions } from "../wire/sessions.js";
-import type { Login } from "./login.js";
-import { NumberedWrite, type Order, type WriteAttempt } from "./numbered-write.js";
-import type { Attempt, Servers, Steps } from "./servers.js";
-import { Shared } from "./shared.js";
-import { WriteNumbers } from "./write-numbers.js";
+import type { Metadata } from "../../grpc/terms/metadata.ts";
+import { hasCode } from "../checks.ts";
+import { StoreError } from "../error.ts";
+import { runtime } from "../runtime.ts";
+import { type Bounds, halfwayTo, within } from "../waiting.ts";
+import type { Method } from "../wire/protobuf.ts";
+import { Sessions } from "../wire/sessions.ts";
+import type { Login } from "./login.ts";
+import { NumberedWrite, type Order, type WriteAttempt } from "./numbered-write.ts";
+import type { Attempt, Servers, Steps } from "./servers.ts";
+import { Shared } from "./shared.ts";
+import { WriteNumbers } from "./write-numbers.ts";
 
 /** A write gives up after this many new sessions that all expired before it was applied. */
 export const RENEWALS_MAX = 3;

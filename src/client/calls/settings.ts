@@ -1,12 +1,12 @@
 /** Checks the options of a client and fills in the defaults. It must never dial. */
 
-import { asksForTls, parseAddress, splitAddresses } from "../../base/address.js";
-import { withoutLogin } from "../../base/passwords.js";
-import { TIMEOUT_MS_MAX } from "../../grpc/deadlines.js";
-import type { ClientEvent, ConnectOptions } from "../api.js";
-import { invalid } from "../checks.js";
-import { StoreError } from "../error.js";
-import { type ProofFiles, type SecuritySource, securityOf } from "./security.js";
+import { asksForTls, parseAddress, splitAddresses } from "../../base/address.ts";
+import { withoutLogin } from "../../base/passwords.ts";
+import { TIMEOUT_MS_MAX } from "../../grpc/deadlines.ts";
+import type { ClientEvent, ConnectOptions } from "../api.ts";
+import { invalid } from "../checks.ts";
+import { StoreError } from "../error.ts";
+import { type ProofFiles, type SecuritySource, securityOf } from "./security.ts";
 
 /** Default of `ConnectOptions.timeoutMs`. */
 export const DEFAULT_TIMEOUT_MS = 5000;

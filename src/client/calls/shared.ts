@@ -1,8 +1,8 @@
 /** A value that one request fetches for all that need it, such as a session or a token. One caller's abort must never fail the others. */
 
-import { runtime } from "../runtime.js";
-import { type Bounds, halfwayTo, NEVER, waitFor, within } from "../waiting.js";
-import { ATTEMPT_MS_MIN } from "./servers.js";
+import { runtime } from "../runtime.ts";
+import { type Bounds, halfwayTo, NEVER, waitFor, within } from "../waiting.ts";
+import { ATTEMPT_MS_MIN } from "./servers.ts";
 
 /** It may stay at a frozen server until `halfAt`. */
 type Fetch<T> = { readonly result: Promise<T>; readonly endsAt: number; readonly halfAt: number };

@@ -1,15 +1,15 @@
 /** Which failures the wait for a starting store outlasts, and what ends it. */
 import { equal, rejects, throws } from "node:assert/strict";
 import { test } from "node:test";
-import type { Metadata } from "../../grpc/terms/metadata.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { REFUSED } from "../../grpc/tls/reasons.js";
-import { connect } from "../connect.js";
-import { StoreError } from "../error.js";
-import { freePort } from "../testing/fake-server.js";
-import { NEVER } from "../waiting.js";
-import { fromCallStatus } from "./call-error.js";
-import { StartWait } from "./start-wait.js";
+import type { Metadata } from "../../grpc/terms/metadata.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { REFUSED } from "../../grpc/tls/reasons.ts";
+import { connect } from "../connect.ts";
+import { StoreError } from "../error.ts";
+import { freePort } from "../testing/fake-server.ts";
+import { NEVER } from "../waiting.ts";
+import { fromCallStatus } from "./call-error.ts";
+import { StartWait } from "./start-wait.ts";
 
 const FOR_EVER = { waitForStartMs: NEVER };
 const ABSENT = new StoreError("absent", { code: "connection" });

@@ -1,10 +1,10 @@
 /** The wait for a store that starts later than its client. It must never repeat a request that may have had an effect. */
-import { isPassing } from "../checks.js";
-import { StoreError } from "../error.js";
-import { runtime } from "../runtime.js";
-import { type Bounds, backOff, keepAlive, NEVER } from "../waiting.js";
-import { hasServerCode, isHandshakeRefused } from "./call-error.js";
-import type { CallerOptions } from "./settings.js";
+import { isPassing } from "../checks.ts";
+import { StoreError } from "../error.ts";
+import { runtime } from "../runtime.ts";
+import { type Bounds, backOff, keepAlive, NEVER } from "../waiting.ts";
+import { hasServerCode, isHandshakeRefused } from "./call-error.ts";
+import type { CallerOptions } from "./settings.ts";
 
 type Options = Pick<CallerOptions, "waitForStartMs" | "onWait" | "failsFast">;
 

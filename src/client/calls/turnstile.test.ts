@@ -1,8 +1,8 @@
 /** The queue of requests, on a clock that the test moves: order, deadlines, and waiters that leave. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { NEVER } from "../waiting.js";
-import { Turnstile } from "./turnstile.js";
+import { NEVER } from "../waiting.ts";
+import { Turnstile } from "./turnstile.ts";
 
 /** Three requests with a timeout of 100 ms, one at a time. Each takes `tookMs`; resolves with the time that each was given. */
 async function burst(t: TestContext, tookMs: number, { fails = false, endsAt = NEVER }): Promise<unknown[]> {

@@ -3,8 +3,8 @@
  * in the queue: the timeout counts from the last success, as long as the queue moves.
  */
 
-import { runtime } from "../runtime.js";
-import { type Bounds, NEVER, timedOut, waitFor } from "../waiting.js";
+import { runtime } from "../runtime.ts";
+import { type Bounds, NEVER, timedOut, waitFor } from "../waiting.ts";
 
 type Waiter = { wake: (() => void) | undefined; next: Waiter | undefined };
 

@@ -3,11 +3,11 @@
  * A write therefore waits. A read need not: the first answer gives the start, and a read that turns out to be older is repeated.
  */
 
-import { isPassing } from "../checks.js";
-import { runtime } from "../runtime.js";
-import { type Bounds, NEVER, within } from "../waiting.js";
-import { KV, type ResponseHeader } from "../wire/etcd.js";
-import { ATTEMPT_MS_MIN } from "./servers.js";
+import { isPassing } from "../checks.ts";
+import { runtime } from "../runtime.ts";
+import { type Bounds, NEVER, within } from "../waiting.ts";
+import { KV, type ResponseHeader } from "../wire/etcd.ts";
+import { ATTEMPT_MS_MIN } from "./servers.ts";
 
 type Send<O> = (bounds: Bounds) => Promise<O>;
 type Answer = { readonly header: ResponseHeader };

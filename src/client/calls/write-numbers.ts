@@ -1,7 +1,7 @@
 /** The numbers of one session. The store refuses those below `firstUnacked`, and nothing else keeps a write out that was given up. */
-import type { Metadata } from "../../grpc/terms/metadata.js";
-import { StoreError } from "../error.js";
-import { type Bounds, halfwayTo, timedOut, waitFor } from "../waiting.js";
+import type { Metadata } from "../../grpc/terms/metadata.ts";
+import { StoreError } from "../error.ts";
+import { type Bounds, halfwayTo, timedOut, waitFor } from "../waiting.ts";
 
 /** A write that may still be repeated. `hurry` repeats it now, for somebody who can wait until `endsAt`. */
 export type OpenWrite = { readonly seq: number; hurry: ((endsAt: number) => void) | undefined };

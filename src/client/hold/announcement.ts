@@ -1,16 +1,16 @@
 /** `Store.announce`: a key under a lease, put again whenever the lease or the key is gone. It must never come back after `withdraw`. */
-import type { Announcement, HoldOptions, Key } from "../api.js";
-import { boundsOf, type CallOptions } from "../calls/caller.js";
-import { Turnstile } from "../calls/turnstile.js";
-import { hasCode, isPassing } from "../checks.js";
-import type { Core } from "../core.js";
-import { StoreError } from "../error.js";
-import { leaseText, type Scope } from "../scope.js";
-import { GuardLost, type Writer } from "../store/commit.js";
-import { put } from "../store/writes.js";
-import { backOff, keepAlive, linkedTo, NEVER } from "../waiting.js";
-import { untilLost } from "./deletion.js";
-import { grantLease, type HeldLease } from "./lease.js";
+import type { Announcement, HoldOptions, Key } from "../api.ts";
+import { boundsOf, type CallOptions } from "../calls/caller.ts";
+import { Turnstile } from "../calls/turnstile.ts";
+import { hasCode, isPassing } from "../checks.ts";
+import type { Core } from "../core.ts";
+import { StoreError } from "../error.ts";
+import { leaseText, type Scope } from "../scope.ts";
+import { GuardLost, type Writer } from "../store/commit.ts";
+import { put } from "../store/writes.ts";
+import { backOff, keepAlive, linkedTo, NEVER } from "../waiting.ts";
+import { untilLost } from "./deletion.ts";
+import { grantLease, type HeldLease } from "./lease.ts";
 
 /** A put that was answered. */
 type Published = { readonly lease: HeldLease; readonly revision: number };

@@ -1,9 +1,9 @@
 /** Waits in the background for the end of a key: that of a lock's holder or earlier waiter, or an announced one. */
-import { hasCode } from "../checks.js";
-import type { Core } from "../core.js";
-import { runtime } from "../runtime.js";
-import { insist, NEVER, waitFor } from "../waiting.js";
-import { EVENT_TYPE, KV } from "../wire/etcd.js";
+import { hasCode } from "../checks.ts";
+import type { Core } from "../core.ts";
+import { runtime } from "../runtime.ts";
+import { insist, NEVER, waitFor } from "../waiting.ts";
+import { EVENT_TYPE, KV } from "../wire/etcd.ts";
 
 /** A key that existed at `revision`. It also counts as deleted if a restore has taken it back before `writtenAt`. */
 type Seen = { readonly key: Uint8Array; readonly revision: number; readonly writtenAt?: () => number };

@@ -1,14 +1,14 @@
 /** Elections: a lock whose key carries a value. A term must never begin before the loop body of the one before has ended. */
-import type { Entry, HoldOptions, ReadOptions, RequestOptions, Term } from "../api.js";
-import { bytes } from "../codecs.js";
-import { StoreError } from "../error.js";
-import { Scope } from "../scope.js";
-import { readRange } from "../store/reads.js";
-import { putIf } from "../store/writes.js";
-import { keepAlive, NEVER, waitFor } from "../waiting.js";
-import { Mirror } from "../watch/mirror.js";
-import { createdAt } from "../wire/compares.js";
-import { acquire, claimOf, lockOf, OLDEST, queueOf } from "./queue.js";
+import type { Entry, HoldOptions, ReadOptions, RequestOptions, Term } from "../api.ts";
+import { bytes } from "../codecs.ts";
+import { StoreError } from "../error.ts";
+import { Scope } from "../scope.ts";
+import { readRange } from "../store/reads.ts";
+import { putIf } from "../store/writes.ts";
+import { keepAlive, NEVER, waitFor } from "../waiting.ts";
+import { Mirror } from "../watch/mirror.ts";
+import { createdAt } from "../wire/compares.ts";
+import { acquire, claimOf, lockOf, OLDEST, queueOf } from "./queue.ts";
 
 /** See `Store.elect`. */
 export async function* elect<V>(scope: Scope<V>, name: string, value: V, options: HoldOptions): AsyncGenerator<Term<V>, never> {

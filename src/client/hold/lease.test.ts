@@ -4,10 +4,10 @@ import { once } from "node:events";
 import { createServer } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import { messagePrefix } from "../../base/message-prefix.js";
-import { connect } from "../connect.js";
-import { KV, Lease } from "../wire/etcd.js";
-import { encode } from "../wire/protobuf.js";
+import { messagePrefix } from "../../base/message-prefix.ts";
+import { connect } from "../connect.ts";
+import { KV, Lease } from "../wire/etcd.ts";
+import { encode } from "../wire/protobuf.ts";
 
 test("a renewal counts only if a later read is answered in the same term", async (context) => {
   let renewals = 0;

@@ -2,15 +2,15 @@
  * A lease that is renewed in the background. Its signal must abort before any server can have ended it, so its time counts from the
  * sending of a renewal, and ends early by a margin.
  */
-import type { Held, HoldOptions } from "../api.js";
-import { boundsOf, type CallOptions } from "../calls/caller.js";
-import { checkWhole, hasCode } from "../checks.js";
-import type { Core } from "../core.js";
-import { StoreError } from "../error.js";
-import { runtime, type Timer } from "../runtime.js";
-import { leaseText } from "../scope.js";
-import { backOff, linkedTo, NEVER, waitFor } from "../waiting.js";
-import { KV, Lease } from "../wire/etcd.js";
+import type { Held, HoldOptions } from "../api.ts";
+import { boundsOf, type CallOptions } from "../calls/caller.ts";
+import { checkWhole, hasCode } from "../checks.ts";
+import type { Core } from "../core.ts";
+import { StoreError } from "../error.ts";
+import { runtime, type Timer } from "../runtime.ts";
+import { leaseText } from "../scope.ts";
+import { backOff, linkedTo, NEVER, waitFor } from "../waiting.ts";
+import { KV, Lease } from "../wire/etcd.ts";
 
 const DEFAULT_TTL_SECONDS = 15;
 /** The share of a lease's time that its holder counts on. The rest covers clock drift, late timers, and stopping the work. */

@@ -1,13 +1,13 @@
 /** The three ways to take a lock. It must never give a lock back while the user's work may still run. */
-import type { HoldOptions, Lock } from "../api.js";
-import { boundsOf, type Caller } from "../calls/caller.js";
-import { messageOf } from "../checks.js";
-import { StoreError } from "../error.js";
-import { runtime } from "../runtime.js";
-import type { Scope } from "../scope.js";
-import { insist, keepAlive, waitFor } from "../waiting.js";
-import { KV } from "../wire/etcd.js";
-import { acquire, claimOf, join, lockOf } from "./queue.js";
+import type { HoldOptions, Lock } from "../api.ts";
+import { boundsOf, type Caller } from "../calls/caller.ts";
+import { messageOf } from "../checks.ts";
+import { StoreError } from "../error.ts";
+import { runtime } from "../runtime.ts";
+import type { Scope } from "../scope.ts";
+import { insist, keepAlive, waitFor } from "../waiting.ts";
+import { KV } from "../wire/etcd.ts";
+import { acquire, claimOf, join, lockOf } from "./queue.ts";
 
 /** Long enough for an election or a restart. Without a bound, finished work could wait for the whole of a long lease. */
 const CONFIRM_MS = 10_000;

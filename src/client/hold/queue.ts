@@ -3,23 +3,23 @@
  * A waiter must never be told that it holds unless one read showed both its own key and no older one.
  */
 
-import { unpooled } from "../../grpc/http2/unpooled.js";
-import type { HoldOptions, Lock } from "../api.js";
-import { DATA_IN_QUEUE } from "../calls/call-error.js";
-import { boundsOf, type CallOptions } from "../calls/caller.js";
-import { hasCode, invalid, isPassing } from "../checks.js";
-import type { Core } from "../core.js";
-import { StoreError } from "../error.js";
-import { runtime } from "../runtime.js";
-import type { Scope } from "../scope.js";
-import { GuardLost, sendGuarded, type Writer } from "../store/commit.js";
-import { guardedView } from "../store/views.js";
-import { backOff, insist, keepAlive, linkedTo, NEVER, timedOut } from "../waiting.js";
-import { createdAt } from "../wire/compares.js";
-import { type KeyValue, KV, type ResponseOp, SORT_ORDER, SORT_TARGET } from "../wire/etcd.js";
-import { asBuffer, lastingSpan, prefixSpan, type Span } from "../wire/keys.js";
-import { untilDeleted, untilLost } from "./deletion.js";
-import { grantLease, type HeldLease } from "./lease.js";
+import { unpooled } from "../../grpc/http2/unpooled.ts";
+import type { HoldOptions, Lock } from "../api.ts";
+import { DATA_IN_QUEUE } from "../calls/call-error.ts";
+import { boundsOf, type CallOptions } from "../calls/caller.ts";
+import { hasCode, invalid, isPassing } from "../checks.ts";
+import type { Core } from "../core.ts";
+import { StoreError } from "../error.ts";
+import { runtime } from "../runtime.ts";
+import type { Scope } from "../scope.ts";
+import { GuardLost, sendGuarded, type Writer } from "../store/commit.ts";
+import { guardedView } from "../store/views.ts";
+import { backOff, insist, keepAlive, linkedTo, NEVER, timedOut } from "../waiting.ts";
+import { createdAt } from "../wire/compares.ts";
+import { type KeyValue, KV, type ResponseOp, SORT_ORDER, SORT_TARGET } from "../wire/etcd.ts";
+import { asBuffer, lastingSpan, prefixSpan, type Span } from "../wire/keys.ts";
+import { untilDeleted, untilLost } from "./deletion.ts";
+import { grantLease, type HeldLease } from "./lease.ts";
 
 /** A queue, and the value of our key in it. */
 export type Claim = Writer & { readonly queue: Required<Span>; readonly value?: Uint8Array };

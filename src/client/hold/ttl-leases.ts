@@ -1,10 +1,10 @@
 /** The leases behind `ttlSeconds`. Keys that are put at about the same time share one. A key must never go earlier than it was asked to. */
-import type { Caller, CallOptions } from "../calls/caller.js";
-import { Shared } from "../calls/shared.js";
-import { StoreError } from "../error.js";
-import { type Bounds, type Expiry, expiryIn, isPast } from "../waiting.js";
-import { Lease, type PutRequest } from "../wire/etcd.js";
-import type { Method } from "../wire/protobuf.js";
+import type { Caller, CallOptions } from "../calls/caller.ts";
+import { Shared } from "../calls/shared.ts";
+import { StoreError } from "../error.ts";
+import { type Bounds, type Expiry, expiryIn, isPast } from "../waiting.ts";
+import { Lease, type PutRequest } from "../wire/etcd.ts";
+import type { Method } from "../wire/protobuf.ts";
 
 /** A put whose `lease` is filled in as it is sent, if it has `ttlSeconds`. */
 export type Put = Omit<PutRequest, "lease"> & { lease?: bigint; readonly ttlSeconds?: number | undefined };

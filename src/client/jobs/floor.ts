@@ -5,11 +5,11 @@
  * A job can still arrive below the floor: one that is put back, or one from a slow clock. A watch of that range notices it, and lowers the
  * floor. It is otherwise silent.
  */
-import { runtime } from "../runtime.js";
-import type { Scope } from "../scope.js";
-import { linkedTo } from "../waiting.js";
-import { EVENT_TYPE, type KeyValue } from "../wire/etcd.js";
-import { timeText, turnOf } from "./layout.js";
+import { runtime } from "../runtime.ts";
+import type { Scope } from "../scope.ts";
+import { linkedTo } from "../waiting.ts";
+import { EVENT_TYPE, type KeyValue } from "../wire/etcd.ts";
+import { timeText, turnOf } from "./layout.ts";
 
 /** A read of the folder from `fromMs` on, and the first job that it has found. */
 type Read = { readonly fromMs: number; readonly first: KeyValue | undefined; readonly revision: number };

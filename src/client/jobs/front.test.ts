@@ -1,12 +1,12 @@
 /** Drains folders whose jobs came in bursts with gaps between them, and counts the keys that a server would have to count. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fc } from "../../base/testing/fast-check.js";
-import { text } from "../codecs.js";
-import { Scope } from "../scope.js";
-import { idOf } from "../wire/keys.js";
-import { Front } from "./front.js";
-import { LATER, NOW, timeText } from "./layout.js";
+import { fc } from "../../base/testing/fast-check.ts";
+import { text } from "../codecs.ts";
+import { Scope } from "../scope.ts";
+import { idOf } from "../wire/keys.ts";
+import { Front } from "./front.ts";
+import { LATER, NOW, timeText } from "./layout.ts";
 
 const scope = new Scope(undefined as never, Buffer.from("q/"), text);
 

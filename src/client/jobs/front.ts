@@ -3,11 +3,11 @@
  * returns. So a long folder is read only up to a time, which is chosen from the last answer to leave about `KEYS_AIM` keys in the range.
  * If more delayed jobs than that are due in one millisecond, the range ends amid them. They are sorted by the time of their adding.
  */
-import type { Scope } from "../scope.js";
-import { NEVER } from "../waiting.js";
-import type { RangeResponse } from "../wire/etcd.js";
-import type { Span } from "../wire/keys.js";
-import { addedAtMs, timeText, turnOf } from "./layout.js";
+import type { Scope } from "../scope.ts";
+import { NEVER } from "../waiting.ts";
+import type { RangeResponse } from "../wire/etcd.ts";
+import type { Span } from "../wire/keys.ts";
+import { addedAtMs, timeText, turnOf } from "./layout.ts";
 
 /** Well above the jobs that a hundred workers take between two reads of one of them. */
 const KEYS_AIM = 1024;

@@ -9,15 +9,15 @@
  * That key holds the number of tries that have begun, and for a failed job the last error. An id begins with the time when the job was
  * added, so keys sort in the order of their turn. `workers/WORKER` and `line/WORKER/N` belong to the lease of a worker, which is its name.
  */
-import type { AddOptions, Queue } from "../api.js";
-import { checkWhole, invalid } from "../checks.js";
-import type { Core } from "../core.js";
-import { StoreError } from "../error.js";
-import { ADD, checked } from "../fields.js";
-import { runtime } from "../runtime.js";
-import type { Scope } from "../scope.js";
-import type { KeyValue } from "../wire/etcd.js";
-import { asBuffer } from "../wire/keys.js";
+import type { AddOptions, Queue } from "../api.ts";
+import { checkWhole, invalid } from "../checks.ts";
+import type { Core } from "../core.ts";
+import { StoreError } from "../error.ts";
+import { ADD, checked } from "../fields.ts";
+import { runtime } from "../runtime.ts";
+import type { Scope } from "../scope.ts";
+import type { KeyValue } from "../wire/etcd.ts";
+import { asBuffer } from "../wire/keys.ts";
 
 export const VALUES = "values/";
 export const WAITING = "waiting/";

@@ -2,19 +2,19 @@
  * A worker's place in a queue: a lease and its key under `workers/`. Its claims count only while the store has that key. Every member
  * follows the others' keys, and gives out again the jobs of those that are gone.
  */
-import type { HoldOptions } from "../api.js";
-import { hasCode, isPassing } from "../checks.js";
-import { warnOnce } from "../fields.js";
-import { grantLease, type HeldLease } from "../hold/lease.js";
-import { runtime } from "../runtime.js";
-import { leaseText, type Scope } from "../scope.js";
-import { commit, type Guard, type Txn } from "../store/commit.js";
-import { put } from "../store/writes.js";
-import { insist, NEVER, waitFor } from "../waiting.js";
-import { writtenAt } from "../wire/compares.js";
-import { EVENT_TYPE, type KeyValue, KV, type RangeRequest, type TxnResponse } from "../wire/etcd.js";
-import { idOf } from "../wire/keys.js";
-import { failed, partOf, type Retries, RUNNING, standingOf, WORKERS, waiting } from "./layout.js";
+import type { HoldOptions } from "../api.ts";
+import { hasCode, isPassing } from "../checks.ts";
+import { warnOnce } from "../fields.ts";
+import { grantLease, type HeldLease } from "../hold/lease.ts";
+import { runtime } from "../runtime.ts";
+import { leaseText, type Scope } from "../scope.ts";
+import { commit, type Guard, type Txn } from "../store/commit.ts";
+import { put } from "../store/writes.ts";
+import { insist, NEVER, waitFor } from "../waiting.ts";
+import { writtenAt } from "../wire/compares.ts";
+import { EVENT_TYPE, type KeyValue, KV, type RangeRequest, type TxnResponse } from "../wire/etcd.ts";
+import { idOf } from "../wire/keys.ts";
+import { failed, partOf, type Retries, RUNNING, standingOf, WORKERS, waiting } from "./layout.ts";
 
 /**
  * The second member to act on an event waits for the first: this long, or on a slow link for so many round trips. Each further such pause

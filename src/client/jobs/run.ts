@@ -1,17 +1,17 @@
 /** One try of one job: its handler, and then its completion or failure. A job whose work may be unfinished must never be completed. */
-import { isError } from "../../base/errors.js";
-import type { Job, Transaction } from "../api.js";
-import { StoreError } from "../error.js";
-import type { Scope } from "../scope.js";
-import { commit, GuardLost, type Operation } from "../store/commit.js";
-import { transact } from "../store/transact.js";
-import { guardedView } from "../store/views.js";
-import { linkedTo } from "../waiting.js";
-import { KV } from "../wire/etcd.js";
-import { asBuffer } from "../wire/keys.js";
-import { failed, type Retries, VALUES, waiting } from "./layout.js";
-import type { Member } from "./member.js";
-import type { Claim } from "./taker.js";
+import { isError } from "../../base/errors.ts";
+import type { Job, Transaction } from "../api.ts";
+import { StoreError } from "../error.ts";
+import type { Scope } from "../scope.ts";
+import { commit, GuardLost, type Operation } from "../store/commit.ts";
+import { transact } from "../store/transact.ts";
+import { guardedView } from "../store/views.ts";
+import { linkedTo } from "../waiting.ts";
+import { KV } from "../wire/etcd.ts";
+import { asBuffer } from "../wire/keys.ts";
+import { failed, type Retries, VALUES, waiting } from "./layout.ts";
+import type { Member } from "./member.ts";
+import type { Claim } from "./taker.ts";
 
 /** What a worker does with each job. `home` is the scope of the view in which the queue was named. */
 export type Task<V> = Retries & { readonly home: Scope<V>; readonly handler: (job: Job<V>) => unknown };

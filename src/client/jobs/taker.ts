@@ -5,17 +5,17 @@
  * N keys were there before, it leaves the first N jobs to their owners. The claim deletes that key. Idle workers are not in the line, so
  * one that has died holds nothing up.
  */
-import { hasCode } from "../checks.js";
-import { runtime, type Timer } from "../runtime.js";
-import type { Guard, Operation } from "../store/commit.js";
-import { linkedTo, NEVER } from "../waiting.js";
-import { writtenAt } from "../wire/compares.js";
-import { EVENT_TYPE, type KeyValue } from "../wire/etcd.js";
-import { idOf } from "../wire/keys.js";
-import { Floor } from "./floor.js";
-import { Front } from "./front.js";
-import { LATER, LINE, NOW, running, type Standing, standingOf, turnOf, WAITING } from "./layout.js";
-import type { Member } from "./member.js";
+import { hasCode } from "../checks.ts";
+import { runtime, type Timer } from "../runtime.ts";
+import type { Guard, Operation } from "../store/commit.ts";
+import { linkedTo, NEVER } from "../waiting.ts";
+import { writtenAt } from "../wire/compares.ts";
+import { EVENT_TYPE, type KeyValue } from "../wire/etcd.ts";
+import { idOf } from "../wire/keys.ts";
+import { Floor } from "./floor.ts";
+import { Front } from "./front.ts";
+import { LATER, LINE, NOW, running, type Standing, standingOf, turnOf, WAITING } from "./layout.ts";
+import type { Member } from "./member.ts";
 
 /** A job that is ours, and its key under `running/`. */
 export type Claim = Standing & Guard;

@@ -1,14 +1,14 @@
 /** The methods of `Queue`, which api.ts documents. */
-import type * as Api from "../api.js";
-import { invalid } from "../checks.js";
-import { checked, LIST_JOBS, REQUEST, WORK } from "../fields.js";
-import type { Scope } from "../scope.js";
-import { commit, type Operation } from "../store/commit.js";
-import { pagesOf, readPages } from "../store/reads.js";
-import { exists } from "../wire/compares.js";
-import { type KeyValue, KV } from "../wire/etcd.js";
-import { errorOf, FAILED, newJob, queueScopes, RUNNING, standingOf, VALUES, WAITING, waiting } from "./layout.js";
-import { work } from "./worker.js";
+import type * as Api from "../api.ts";
+import { invalid } from "../checks.ts";
+import { checked, LIST_JOBS, REQUEST, WORK } from "../fields.ts";
+import type { Scope } from "../scope.ts";
+import { commit, type Operation } from "../store/commit.ts";
+import { pagesOf, readPages } from "../store/reads.ts";
+import { exists } from "../wire/compares.ts";
+import { type KeyValue, KV } from "../wire/etcd.ts";
+import { errorOf, FAILED, newJob, queueScopes, RUNNING, standingOf, VALUES, WAITING, waiting } from "./layout.ts";
+import { work } from "./worker.ts";
 
 /** The values of this many failed jobs are read at once. */
 const READ_TOGETHER = 64;

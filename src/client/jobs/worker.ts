@@ -1,14 +1,14 @@
 /** `Queue.work`: keeps a worker's places filled with jobs, and joins the queue again whenever its lease is lost. */
-import type { WorkOptions } from "../api.js";
-import { boundsOf } from "../calls/caller.js";
-import { checkWhole, hasCode } from "../checks.js";
-import type { StoreError } from "../error.js";
-import type { Scope } from "../scope.js";
-import { GuardLost } from "../store/commit.js";
-import { backOff, keepAlive, linkedTo, NEVER, waitFor } from "../waiting.js";
-import { Member, mayPass } from "./member.js";
-import { JobRun, type Task } from "./run.js";
-import { Taker } from "./taker.js";
+import type { WorkOptions } from "../api.ts";
+import { boundsOf } from "../calls/caller.ts";
+import { checkWhole, hasCode } from "../checks.ts";
+import type { StoreError } from "../error.ts";
+import type { Scope } from "../scope.ts";
+import { GuardLost } from "../store/commit.ts";
+import { backOff, keepAlive, linkedTo, NEVER, waitFor } from "../waiting.ts";
+import { Member, mayPass } from "./member.ts";
+import { JobRun, type Task } from "./run.ts";
+import { Taker } from "./taker.ts";
 
 const DEFAULT_TRIES = 5;
 const DEFAULT_RETRY_MS = 1000;

@@ -1,5 +1,5 @@
 /** Separates a schema's output from the schema. */
-import { type Fields, isPlainArray, isPlainObject } from "./compare.js";
+import { type Fields, isPlainArray, isPlainObject } from "./compare.ts";
 
 /**
  * `value` with new plain objects and arrays. A schema may give all its readers the same default, such as the list in

@@ -1,6 +1,6 @@
 /** Tells which elements of an array a program has kept. It gives back only values, so an element is known by its value. */
-import { isSame } from "./compare.js";
-import { tryStringify } from "./source.js";
+import { isSame } from "./compare.ts";
+import { tryStringify } from "./source.ts";
 
 type Arrays = { readonly stored: readonly unknown[]; readonly read: readonly unknown[]; readonly given: readonly unknown[] };
 

@@ -10,11 +10,11 @@ import {
   isPlainObject,
   isSame,
   type Path,
-} from "./compare.js";
-import { matchElements } from "./elements.js";
-import { isRespelled, isRounded, numbersIn, parseMasked, stringifyMasked } from "./numbers.js";
-import { rounded, unseen } from "./refusals.js";
-import { tryStringify } from "./source.js";
+} from "./compare.ts";
+import { matchElements } from "./elements.ts";
+import { isRespelled, isRounded, numbersIn, parseMasked, stringifyMasked } from "./numbers.ts";
+import { rounded, unseen } from "./refusals.ts";
+import { tryStringify } from "./source.ts";
 
 /** A value as the program got it, and as it gave it back. */
 type Values<Part = unknown> = { readonly read: Part; readonly given: Part };

@@ -1,5 +1,5 @@
 /** Keeps numbers as they are written in JSON, where JavaScript would round them or spell them otherwise. */
-import { stringify } from "./source.js";
+import { stringify } from "./source.ts";
 
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.e+-]*/gi;
 

@@ -1,5 +1,5 @@
 /** The errors of `json()`. They name a field and its kind, but never its value, which may be a secret. */
-import { classOf, type Difference, isObject, isPlainArray, isPlainObject, isScalar, namesIn, type Path } from "./compare.js";
+import { classOf, type Difference, isObject, isPlainArray, isPlainObject, isScalar, namesIn, type Path } from "./compare.ts";
 
 const PATH_LENGTH_MAX = 200;
 const REPLACE = "To replace the whole value, use put; in a transaction, delete the key before that";

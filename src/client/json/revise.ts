@@ -1,9 +1,9 @@
 /** Writes a value over the JSON from which it was read, and checks that it reads back as it was given. */
-import type { Schema } from "../api.js";
-import { differenceOf, extraFields } from "./compare.js";
-import { merge } from "./merge.js";
-import { changed, surviving } from "./refusals.js";
-import { parse, tryStringify } from "./source.js";
+import type { Schema } from "../api.ts";
+import { differenceOf, extraFields } from "./compare.ts";
+import { merge } from "./merge.ts";
+import { changed, surviving } from "./refusals.ts";
+import { parse, tryStringify } from "./source.ts";
 
 /** The new JSON text. Undefined if `source` has nothing to keep: the program has seen all of it, or cannot have read it. */
 export function revise<V>(source: string | undefined, given: V, schema: Schema<V> | undefined): string | undefined {

@@ -1,7 +1,7 @@
 /** From a value to JSON text and back, with errors that name the field. */
-import type { Schema } from "../api.js";
-import { below, isObject, type Path } from "./compare.js";
-import { circular, formless, nameOf } from "./refusals.js";
+import type { Schema } from "../api.ts";
+import { below, isObject, type Path } from "./compare.ts";
+import { circular, formless, nameOf } from "./refusals.ts";
 
 export function parse<V>(source: string, schema: Schema<V> | undefined): V {
   if (schema === undefined) {

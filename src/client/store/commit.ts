@@ -1,11 +1,11 @@
 /** Sends the writes of a view. None may be applied once a lock, term or claim that guards the view is lost. */
-import type { CallOptions } from "../calls/caller.js";
-import type { Core } from "../core.js";
-import { StoreError } from "../error.js";
-import type { Put } from "../hold/ttl-leases.js";
-import { createdAt } from "../wire/compares.js";
-import { type Compare, KV, type RequestOp, type TxnRequest, type TxnResponse } from "../wire/etcd.js";
-import { asBuffer, idOf } from "../wire/keys.js";
+import type { CallOptions } from "../calls/caller.ts";
+import type { Core } from "../core.ts";
+import { StoreError } from "../error.ts";
+import type { Put } from "../hold/ttl-leases.ts";
+import { createdAt } from "../wire/compares.ts";
+import { type Compare, KV, type RequestOp, type TxnRequest, type TxnResponse } from "../wire/etcd.ts";
+import { asBuffer, idOf } from "../wire/keys.ts";
 
 /** A key that stands for its holder, and the revision that created it. */
 export type Guard = { readonly key: Uint8Array; readonly fence: number };

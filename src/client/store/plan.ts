@@ -1,13 +1,13 @@
 /** `Store.txn`: conditions and steps, sent as one transaction. */
-import type { Condition, Entry, Lock, Plan, Planner, RequestOptions, Step } from "../api.js";
-import { checkWhole, invalid, messageOf } from "../checks.js";
-import { StoreError } from "../error.js";
-import { checked, checkFields, DELETE, DELETED_RANGE, LIST_STEP, PLAN, PUT_STEP } from "../fields.js";
-import { lifetimeOf, type Scope } from "../scope.js";
-import { createdAt, exists, hasValue, writtenAt } from "../wire/compares.js";
-import { type Compare, KV, type ResponseOp, SORT_ORDER } from "../wire/etcd.js";
-import { commit, type Guard, isRead, type Operation, stillHeld } from "./commit.js";
-import { scopeOf } from "./views.js";
+import type { Condition, Entry, Lock, Plan, Planner, RequestOptions, Step } from "../api.ts";
+import { checkWhole, invalid, messageOf } from "../checks.ts";
+import { StoreError } from "../error.ts";
+import { checked, checkFields, DELETE, DELETED_RANGE, LIST_STEP, PLAN, PUT_STEP } from "../fields.ts";
+import { lifetimeOf, type Scope } from "../scope.ts";
+import { createdAt, exists, hasValue, writtenAt } from "../wire/compares.ts";
+import { type Compare, KV, type ResponseOp, SORT_ORDER } from "../wire/etcd.ts";
+import { commit, type Guard, isRead, type Operation, stillHeld } from "./commit.ts";
+import { scopeOf } from "./views.ts";
 
 type Steps = ReadonlyArray<Step<unknown>>;
 type Planned = {

@@ -1,13 +1,13 @@
 /** Reads of keys, ranges and histories. All pages of one read must show the same revision. */
-import type { ListOptions, Pages, ReadOptions } from "../api.js";
-import { hasServerCode } from "../calls/call-error.js";
-import type { Caller, CallOptions } from "../calls/caller.js";
-import { isOtherCluster } from "../calls/own-cluster.js";
-import { checkWhole, hasCode, isPassing } from "../checks.js";
-import { StoreError } from "../error.js";
-import { type Bounds, linkedTo } from "../waiting.js";
-import { type KeyValue, KV, type RangeRequest, type RangeResponse, SORT_ORDER } from "../wire/etcd.js";
-import { FIRST_KEY, type Span } from "../wire/keys.js";
+import type { ListOptions, Pages, ReadOptions } from "../api.ts";
+import { hasServerCode } from "../calls/call-error.ts";
+import type { Caller, CallOptions } from "../calls/caller.ts";
+import { isOtherCluster } from "../calls/own-cluster.ts";
+import { checkWhole, hasCode, isPassing } from "../checks.ts";
+import { StoreError } from "../error.ts";
+import { type Bounds, linkedTo } from "../waiting.ts";
+import { type KeyValue, KV, type RangeRequest, type RangeResponse, SORT_ORDER } from "../wire/etcd.ts";
+import { FIRST_KEY, type Span } from "../wire/keys.ts";
 
 /** Pages are sized for this many bytes, judged by the page before. */
 const PAGE_BYTES = 1024 * 1024;

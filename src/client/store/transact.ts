@@ -2,25 +2,25 @@
  * `Store.transact`: optimistic, serializable transactions. The body reads one revision and its writes are collected. They must never be
  * applied if anything that the body read has changed.
  */
-import type { ListOptions, RequestOptions, Transaction } from "../api.js";
-import { hasServerCode } from "../calls/call-error.js";
-import { boundsOf } from "../calls/caller.js";
-import { checkWhole, hasCode } from "../checks.js";
-import type { Core } from "../core.js";
-import { StoreError } from "../error.js";
-import { checked, LIST_STEP, PUT_STEP } from "../fields.js";
-import type { Put } from "../hold/ttl-leases.js";
-import { newJob, scopeOfQueue } from "../jobs/layout.js";
-import { lifetimeOf, type Scope } from "../scope.js";
-import { type Bounds, backOff } from "../waiting.js";
-import { notWrittenAfter, writtenAt } from "../wire/compares.js";
-import { type Compare, type KeyValue, KV } from "../wire/etcd.js";
-import { contains, idOf, type Span, spanThrough } from "../wire/keys.js";
-import { commit, type Guard } from "./commit.js";
-import { guardOf } from "./plan.js";
-import { checkSameCluster, type Page, readPages } from "./reads.js";
-import { scopeOf } from "./views.js";
-import { afterConflict } from "./writes.js";
+import type { ListOptions, RequestOptions, Transaction } from "../api.ts";
+import { hasServerCode } from "../calls/call-error.ts";
+import { boundsOf } from "../calls/caller.ts";
+import { checkWhole, hasCode } from "../checks.ts";
+import type { Core } from "../core.ts";
+import { StoreError } from "../error.ts";
+import { checked, LIST_STEP, PUT_STEP } from "../fields.ts";
+import type { Put } from "../hold/ttl-leases.ts";
+import { newJob, scopeOfQueue } from "../jobs/layout.ts";
+import { lifetimeOf, type Scope } from "../scope.ts";
+import { type Bounds, backOff } from "../waiting.ts";
+import { notWrittenAfter, writtenAt } from "../wire/compares.ts";
+import { type Compare, type KeyValue, KV } from "../wire/etcd.ts";
+import { contains, idOf, type Span, spanThrough } from "../wire/keys.ts";
+import { commit, type Guard } from "./commit.ts";
+import { guardOf } from "./plan.ts";
+import { checkSameCluster, type Page, readPages } from "./reads.ts";
+import { scopeOf } from "./views.ts";
+import { afterConflict } from "./writes.ts";
 
 /** A put, or without a value a deletion. */
 type Write = Put & { readonly key: Uint8Array };

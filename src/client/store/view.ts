@@ -1,26 +1,26 @@
 /** The methods of `Store`, which api.ts documents. Each translates its arguments and hands over to the room that does the work. */
 
-import type * as Api from "../api.js";
-import { boundsOf } from "../calls/caller.js";
-import { checkWhole, invalid, isPromise } from "../checks.js";
-import { DELETE as DELETION_MARK } from "../deletion-mark.js";
-import { checked, DELETE, DELETED_RANGE, HISTORY, HOLD, LIST, LIVE, PUT, READ, REQUEST, WATCH } from "../fields.js";
-import { announce } from "../hold/announcement.js";
-import { elect, followLeaders, readLeader } from "../hold/election.js";
-import { grantLease } from "../hold/lease.js";
-import { lock, tryLock, withLock } from "../hold/lock.js";
-import { WorkQueue } from "../jobs/work-queue.js";
-import { stoppable } from "../loop.js";
-import { Scope } from "../scope.js";
-import { LiveMap } from "../watch/live-map.js";
-import { Mirror } from "../watch/mirror.js";
-import { createdAt } from "../wire/compares.js";
-import { lastingSpan } from "../wire/keys.js";
-import { checkEntry, plannerOf, runPlan } from "./plan.js";
-import { type Page, pagesOf, readHistory, readPages, readRange } from "./reads.js";
-import { transact } from "./transact.js";
-import { register } from "./views.js";
-import { put, putIf, remove, replace, update } from "./writes.js";
+import type * as Api from "../api.ts";
+import { boundsOf } from "../calls/caller.ts";
+import { checkWhole, invalid, isPromise } from "../checks.ts";
+import { DELETE as DELETION_MARK } from "../deletion-mark.ts";
+import { checked, DELETE, DELETED_RANGE, HISTORY, HOLD, LIST, LIVE, PUT, READ, REQUEST, WATCH } from "../fields.ts";
+import { announce } from "../hold/announcement.ts";
+import { elect, followLeaders, readLeader } from "../hold/election.ts";
+import { grantLease } from "../hold/lease.ts";
+import { lock, tryLock, withLock } from "../hold/lock.ts";
+import { WorkQueue } from "../jobs/work-queue.ts";
+import { stoppable } from "../loop.ts";
+import { Scope } from "../scope.ts";
+import { LiveMap } from "../watch/live-map.ts";
+import { Mirror } from "../watch/mirror.ts";
+import { createdAt } from "../wire/compares.ts";
+import { lastingSpan } from "../wire/keys.ts";
+import { checkEntry, plannerOf, runPlan } from "./plan.ts";
+import { type Page, pagesOf, readHistory, readPages, readRange } from "./reads.ts";
+import { transact } from "./transact.ts";
+import { register } from "./views.ts";
+import { put, putIf, remove, replace, update } from "./writes.ts";
 
 const ALL: Api.Range = { prefix: "" };
 type Steps = ReadonlyArray<Api.Step<unknown>>;

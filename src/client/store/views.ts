@@ -1,9 +1,9 @@
 /** Finds the scope behind a view that the user hands back, as to `tx.in` or `lock.guard`. */
-import type { Store } from "../api.js";
-import { invalid } from "../checks.js";
-import type { Core } from "../core.js";
-import type { Scope } from "../scope.js";
-import type { Guard } from "./commit.js";
+import type { Store } from "../api.ts";
+import { invalid } from "../checks.ts";
+import type { Core } from "../core.ts";
+import type { Scope } from "../scope.ts";
+import type { Guard } from "./commit.ts";
 
 /** `View` makes locks and queues, which in turn make views. They get its constructor here, and so need not import it. */
 type Backing<V> = { readonly scope: Scope<V>; readonly View: new (scope: Scope<V>) => Store<V> };

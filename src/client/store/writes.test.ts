@@ -1,8 +1,8 @@
 /** When a write that keeps losing gives up. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NEVER } from "../waiting.js";
-import { afterConflict } from "./writes.js";
+import { NEVER } from "../waiting.ts";
+import { afterConflict } from "./writes.ts";
 
 const PAST = 0;
 

@@ -1,18 +1,18 @@
 /** Writes of one key: plain, conditional, and read-modify-write. */
 
-import type { PutOptions, RequestOptions, Revision } from "../api.js";
-import { boundsOf, type CallOptions } from "../calls/caller.js";
-import { Turnstile } from "../calls/turnstile.js";
-import { invalid, isPromise } from "../checks.js";
-import { DELETE } from "../deletion-mark.js";
-import { StoreError } from "../error.js";
-import { runtime } from "../runtime.js";
-import { lifetimeOf, type Scope } from "../scope.js";
-import { type Bounds, backOff, keepAlive } from "../waiting.js";
-import { writtenAt } from "../wire/compares.js";
-import { type Compare, type KeyValue, KV, type TxnResponse } from "../wire/etcd.js";
-import { idOf, type Span } from "../wire/keys.js";
-import { commit, type Operation, type Writer } from "./commit.js";
+import type { PutOptions, RequestOptions, Revision } from "../api.ts";
+import { boundsOf, type CallOptions } from "../calls/caller.ts";
+import { Turnstile } from "../calls/turnstile.ts";
+import { invalid, isPromise } from "../checks.ts";
+import { DELETE } from "../deletion-mark.ts";
+import { StoreError } from "../error.ts";
+import { runtime } from "../runtime.ts";
+import { lifetimeOf, type Scope } from "../scope.ts";
+import { type Bounds, backOff, keepAlive } from "../waiting.ts";
+import { writtenAt } from "../wire/compares.ts";
+import { type Compare, type KeyValue, KV, type TxnResponse } from "../wire/etcd.ts";
+import { idOf, type Span } from "../wire/keys.ts";
+import { commit, type Operation, type Writer } from "./commit.ts";
 
 /** A key with its value, as stored. */
 type Pair = { readonly key: Uint8Array; readonly value: Uint8Array };

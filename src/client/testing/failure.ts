@@ -1,6 +1,6 @@
 /** A request that must fail, for tests. */
 import { ok } from "node:assert/strict";
-import { StoreError } from "../error.js";
+import { StoreError } from "../error.ts";
 
 /** The `StoreError` that `request` rejects with. */
 export async function failure(request: Promise<unknown>): Promise<StoreError> {

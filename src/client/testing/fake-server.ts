@@ -13,7 +13,7 @@ import {
   HandoverResponseSchema,
   type StatusResponse,
   StatusResponseSchema,
-} from "../../api/gen/admin_pb.js";
+} from "../../api/gen/admin_pb.ts";
 import {
   type DeleteRangeRequest,
   DeleteRangeResponseSchema,
@@ -22,16 +22,16 @@ import {
   PutResponseSchema,
   type RangeRequest,
   RangeResponseSchema,
-} from "../../api/gen/etcd/rpc_pb.js";
+} from "../../api/gen/etcd/rpc_pb.ts";
 import {
   type CloseSessionRequest,
   EmptyMessageSchema,
   KeyValueStore,
   type RegisterSessionResponse,
   RegisterSessionResponseSchema,
-} from "../../api/gen/keyvaluestore_pb.js";
-import { OUTCOME_TRAILER } from "../calls/call-error.js";
-import { numberOf, type WriteNumber } from "./write-number.js";
+} from "../../api/gen/keyvaluestore_pb.ts";
+import { OUTCOME_TRAILER } from "../calls/call-error.ts";
+import { numberOf, type WriteNumber } from "./write-number.ts";
 
 /** How many writes of a session fakes let be outstanding: few, so that a test reaches it. */
 export const FAKE_OUTSTANDING_MAX = 8;

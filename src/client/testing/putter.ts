@@ -1,8 +1,8 @@
 /** The least client that writes, for tests of how calls end. Without a session each call that a server sees is one of the test's own. */
-import type { RequestOptions } from "../api.js";
-import { Caller } from "../calls/caller.js";
-import type { CallerOptions } from "../calls/settings.js";
-import { KV } from "../wire/etcd.js";
+import type { RequestOptions } from "../api.ts";
+import { Caller } from "../calls/caller.ts";
+import type { CallerOptions } from "../calls/settings.ts";
+import { KV } from "../wire/etcd.ts";
 
 export type PutterOptions = CallerOptions & { readonly exactlyOnce?: boolean };
 

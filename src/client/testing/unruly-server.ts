@@ -5,18 +5,18 @@
 
 import { createServer, type Socket } from "node:net";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { PutRequestSchema } from "../../api/gen/etcd/rpc_pb.js";
-import { RegisterSessionResponseSchema } from "../../api/gen/keyvaluestore_pb.js";
-import { messagePrefix } from "../../base/message-prefix.js";
-import { nextChance, nextInt, type Prng } from "../../base/prng.js";
-import { ERROR, FRAME, PREFACE } from "../../grpc/http2/frames.js";
-import type { HeaderFields } from "../../grpc/http2/hpack-decoder.js";
-import { Session, type SessionRole } from "../../grpc/http2/session.js";
-import { SocketLink } from "../../grpc/http2/socket-link.js";
-import { metadataFromFields } from "../../grpc/terms/metadata.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import type { FakeSessions } from "./fake-server.js";
-import { numberOf, type WriteNumber } from "./write-number.js";
+import { PutRequestSchema } from "../../api/gen/etcd/rpc_pb.ts";
+import { RegisterSessionResponseSchema } from "../../api/gen/keyvaluestore_pb.ts";
+import { messagePrefix } from "../../base/message-prefix.ts";
+import { nextChance, nextInt, type Prng } from "../../base/prng.ts";
+import { ERROR, FRAME, PREFACE } from "../../grpc/http2/frames.ts";
+import type { HeaderFields } from "../../grpc/http2/hpack-decoder.ts";
+import { Session, type SessionRole } from "../../grpc/http2/session.ts";
+import { SocketLink } from "../../grpc/http2/socket-link.ts";
+import { metadataFromFields } from "../../grpc/terms/metadata.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import type { FakeSessions } from "./fake-server.ts";
+import { numberOf, type WriteNumber } from "./write-number.ts";
 
 /** No server applies a write later than this after it has taken it. */
 export const LATE_MS = 60;

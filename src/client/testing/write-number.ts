@@ -1,5 +1,5 @@
 /** Reads the number of a write back from its metadata, for tests. */
-import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
+import { type Metadata, metadataGet } from "../../grpc/terms/metadata.ts";
 
 /** An empty `session` means that the write has no number. */
 export type WriteNumber = { readonly session: Uint8Array; readonly seq: bigint; readonly firstUnacked: bigint };

@@ -1,7 +1,7 @@
 /** The result of `Store.live`: a real Map of the values in a `Mirror`. A listener that throws must never stop it. */
-import type { Change, Live, RequestOptions, Revision } from "../api.js";
-import { checked, REQUEST } from "../fields.js";
-import type { Mirror } from "./mirror.js";
+import type { Change, Live, RequestOptions, Revision } from "../api.ts";
+import { checked, REQUEST } from "../fields.ts";
+import type { Mirror } from "./mirror.ts";
 
 export class LiveMap<V> extends Map<string, V> implements Live<V> {
   readonly #mirror: Mirror<V>;

@@ -2,19 +2,19 @@
  * A copy of a range that follows the store. If the store has compacted changes that the copy missed, or is another cluster now, it reads the
  * range again and reports the difference. It must never show half of a revision, nor go back to an earlier one unless the store did.
  */
-import type { Change, Entry, RequestOptions } from "../api.js";
-import { hasServerCode } from "../calls/call-error.js";
-import { boundsOf, type CallOptions } from "../calls/caller.js";
-import { isOtherCluster } from "../calls/own-cluster.js";
-import { checkWhole, hasCode, invalid, isPassing } from "../checks.js";
-import { StoreError } from "../error.js";
-import { runtime } from "../runtime.js";
-import { changeTo, type Scope } from "../scope.js";
-import { readPages } from "../store/reads.js";
-import { type Bounds, backOff, expiryIn, insist, isPast, keepAlive, linkedTo, NEVER, timedOut, waitFor } from "../waiting.js";
-import { EVENT_TYPE, type Event, type KeyValue, KV, SORT_ORDER, SORT_TARGET, type TxnResponse } from "../wire/etcd.js";
-import { idOf, type Span } from "../wire/keys.js";
-import { stampOf } from "./other-cluster.js";
+import type { Change, Entry, RequestOptions } from "../api.ts";
+import { hasServerCode } from "../calls/call-error.ts";
+import { boundsOf, type CallOptions } from "../calls/caller.ts";
+import { isOtherCluster } from "../calls/own-cluster.ts";
+import { checkWhole, hasCode, invalid, isPassing } from "../checks.ts";
+import { StoreError } from "../error.ts";
+import { runtime } from "../runtime.ts";
+import { changeTo, type Scope } from "../scope.ts";
+import { readPages } from "../store/reads.ts";
+import { type Bounds, backOff, expiryIn, insist, isPast, keepAlive, linkedTo, NEVER, timedOut, waitFor } from "../waiting.ts";
+import { EVENT_TYPE, type Event, type KeyValue, KV, SORT_ORDER, SORT_TARGET, type TxnResponse } from "../wire/etcd.ts";
+import { idOf, type Span } from "../wire/keys.ts";
+import { stampOf } from "./other-cluster.ts";
 
 /** Called after each step of the mirror. A step that only met refused values has no changes. */
 type Listener<V> = (changes: ReadonlyArray<Change<V>>) => void;

@@ -2,13 +2,13 @@
  * A revision means something only in its own cluster. Another cluster may have taken over the history, as after a migration. Or it has
  * one of its own, as after a wipe.
  */
-import { hasServerCode } from "../calls/call-error.js";
-import type { Caller } from "../calls/caller.js";
-import { StoreError } from "../error.js";
-import { insist, keepAlive, NEVER } from "../waiting.js";
-import { EVENT_TYPE, type Event, type KeyValue, KV } from "../wire/etcd.js";
-import { asBuffer } from "../wire/keys.js";
-import type { Watcher } from "./watcher.js";
+import { hasServerCode } from "../calls/call-error.ts";
+import type { Caller } from "../calls/caller.ts";
+import { StoreError } from "../error.ts";
+import { insist, keepAlive, NEVER } from "../waiting.ts";
+import { EVENT_TYPE, type Event, type KeyValue, KV } from "../wire/etcd.ts";
+import { asBuffer } from "../wire/keys.ts";
+import type { Watcher } from "./watcher.ts";
 
 /** Loaded by the first stamp, since most programs need none. */
 let zlib: typeof import("node:zlib") | undefined;

@@ -1,16 +1,16 @@
 /** One Watch call at one server, which carries all watches of a client. It must never move a watcher past a change that it did not get. */
-import type { Metadata } from "../../grpc/terms/metadata.js";
-import { codeOfText, fromCallStatus } from "../calls/call-error.js";
-import type { Connection, OpenStream } from "../calls/connection.js";
-import { isOtherCluster } from "../calls/own-cluster.js";
-import { NEEDS_LEADER } from "../calls/session.js";
-import { hasCode } from "../checks.js";
-import { StoreError } from "../error.js";
-import { runtime } from "../runtime.js";
-import type { Bounds } from "../waiting.js";
-import { Maintenance, Watch, type WatchRequest, type WatchResponse } from "../wire/etcd.js";
-import { ClusterChanged } from "./other-cluster.js";
-import type { Watcher } from "./watcher.js";
+import type { Metadata } from "../../grpc/terms/metadata.ts";
+import { codeOfText, fromCallStatus } from "../calls/call-error.ts";
+import type { Connection, OpenStream } from "../calls/connection.ts";
+import { isOtherCluster } from "../calls/own-cluster.ts";
+import { NEEDS_LEADER } from "../calls/session.ts";
+import { hasCode } from "../checks.ts";
+import { StoreError } from "../error.ts";
+import { runtime } from "../runtime.ts";
+import type { Bounds } from "../waiting.ts";
+import { Maintenance, Watch, type WatchRequest, type WatchResponse } from "../wire/etcd.ts";
+import { ClusterChanged } from "./other-cluster.ts";
+import type { Watcher } from "./watcher.ts";
 
 /** The id in a response that speaks for all watchers. */
 const ALL_WATCHERS = -1;

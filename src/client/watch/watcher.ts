@@ -2,7 +2,7 @@
  * One watch: the revision that it needs next, and the responses that its reader has not taken yet. That revision is all that it needs to
  * go on at another server. It must never queue an event twice.
  */
-import type { WatchCreateRequest, WatchResponse } from "../wire/etcd.js";
+import type { WatchCreateRequest, WatchResponse } from "../wire/etcd.ts";
 
 /** Above this a watch leaves its server, whose history keeps the changes until the reader has caught up. */
 const QUEUED_BYTES_MAX = 4 * 1024 * 1024;

@@ -4,10 +4,10 @@ import { once } from "node:events";
 import { createServer } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import { messagePrefix } from "../../base/message-prefix.js";
-import { connect } from "../connect.js";
-import { KV, Watch, WatchResponse } from "../wire/etcd.js";
-import { encode } from "../wire/protobuf.js";
+import { messagePrefix } from "../../base/message-prefix.ts";
+import { connect } from "../connect.ts";
+import { KV, Watch, WatchResponse } from "../wire/etcd.ts";
+import { encode } from "../wire/protobuf.ts";
 
 const framed = (message: Uint8Array): Buffer => Buffer.concat([messagePrefix(message.length), message]);
 

@@ -2,20 +2,20 @@
  * The watches of one client. They share one stream, which moves to the next server when its own dies, freezes or loses its quorum.
  * A watch must never fall silent: it goes on, or it throws.
  */
-import { onAbort } from "../../grpc/abort.js";
-import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
-import { hasServerCode } from "../calls/call-error.js";
-import type { Caller } from "../calls/caller.js";
-import { withDenial } from "../calls/denial.js";
-import { hasCode, isPassing } from "../checks.js";
-import { StoreError } from "../error.js";
-import { runtime } from "../runtime.js";
-import { type Bounds, backOff, type Expiry, expiryIn, isPast, keepAlive, linkedTo, NEVER, timedOut, waitFor, within } from "../waiting.js";
-import { KV, Watch, type WatchCreateRequest, type WatchResponse } from "../wire/etcd.js";
-import { FIRST_KEY } from "../wire/keys.js";
-import { ClusterChanged, LastPut } from "./other-cluster.js";
-import { WatchStream } from "./watch-stream.js";
-import { Watcher } from "./watcher.js";
+import { onAbort } from "../../grpc/abort.ts";
+import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.ts";
+import { hasServerCode } from "../calls/call-error.ts";
+import type { Caller } from "../calls/caller.ts";
+import { withDenial } from "../calls/denial.ts";
+import { hasCode, isPassing } from "../checks.ts";
+import { StoreError } from "../error.ts";
+import { runtime } from "../runtime.ts";
+import { type Bounds, backOff, type Expiry, expiryIn, isPast, keepAlive, linkedTo, NEVER, timedOut, waitFor, within } from "../waiting.ts";
+import { KV, Watch, type WatchCreateRequest, type WatchResponse } from "../wire/etcd.ts";
+import { FIRST_KEY } from "../wire/keys.ts";
+import { ClusterChanged, LastPut } from "./other-cluster.ts";
+import { WatchStream } from "./watch-stream.ts";
+import { Watcher } from "./watcher.ts";
 
 export type FollowOptions = {
   readonly signal?: AbortSignal | undefined;

@@ -1,6 +1,6 @@
 /** The comparisons that the client's transactions are made of. */
-import { COMPARE_RESULT, COMPARE_TARGET, type Compare } from "./etcd.js";
-import type { Span } from "./keys.js";
+import { COMPARE_RESULT, COMPARE_TARGET, type Compare } from "./etcd.ts";
+import type { Span } from "./keys.ts";
 
 /** The key was created at `revision`; 0 means that it is absent. */
 export function createdAt(key: Uint8Array, revision: number): Compare {

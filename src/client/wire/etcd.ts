@@ -1,5 +1,5 @@
 /** The messages and methods of etcd's v3 API that the client uses. proto/etcd explains each field, and a test compares the two. */
-import { type Decoded, type Init, message, method, type Reader, ZERO } from "./protobuf.js";
+import { type Decoded, type Init, message, method, type Reader, ZERO } from "./protobuf.ts";
 
 /** The values of `RangeRequest.sortOrder`. */
 export const SORT_ORDER = { none: 0, ascend: 1, descend: 2 } as const;

@@ -1,5 +1,5 @@
 /** Keys and ranges of keys as etcd's API spells them. */
-import { unpooled } from "../../grpc/http2/unpooled.js";
+import { unpooled } from "../../grpc/http2/unpooled.ts";
 
 /** One key, or all keys from `key` up to but excluding `rangeEnd`. */
 export type Span = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };

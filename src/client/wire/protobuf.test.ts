@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { create, type DescField, type DescMessage, fromBinary, ScalarType, toBinary } from "@bufbuild/protobuf";
-import { file_etcd_rpc, RangeResponseSchema } from "../../api/gen/etcd/rpc_pb.js";
-import { KeyValueStore } from "../../api/gen/keyvaluestore_pb.js";
-import { fc } from "../../base/testing/fast-check.js";
-import { pathOf } from "../../grpc/terms/path.js";
-import { Auth, Cluster, KeyValue, KV, Lease, Maintenance, RangeResponse, TxnResponse, Watch } from "./etcd.js";
-import { decode, encode, type Message, message } from "./protobuf.js";
-import { Sessions } from "./sessions.js";
+import { file_etcd_rpc, RangeResponseSchema } from "../../api/gen/etcd/rpc_pb.ts";
+import { KeyValueStore } from "../../api/gen/keyvaluestore_pb.ts";
+import { fc } from "../../base/testing/fast-check.ts";
+import { pathOf } from "../../grpc/terms/path.ts";
+import { Auth, Cluster, KeyValue, KV, Lease, Maintenance, RangeResponse, TxnResponse, Watch } from "./etcd.ts";
+import { decode, encode, type Message, message } from "./protobuf.ts";
+import { Sessions } from "./sessions.ts";
 
 /** The same value for our codec and for protobuf-es. */
 type Twins<T = unknown> = { readonly ours: T; readonly theirs: T };

@@ -1,6 +1,6 @@
 /** Synod's methods for exactly-once sessions, from proto/keyvaluestore.proto. etcd answers them with UNIMPLEMENTED. */
-import { Empty } from "./etcd.js";
-import { message, method } from "./protobuf.js";
+import { Empty } from "./etcd.ts";
+import { message, method } from "./protobuf.ts";
 
 export const Sessions = {
   register: method(

@@ -2,8 +2,8 @@
  * Reads a bbolt database page by page, and throws MalformedBytes where it is damaged. It trusts no number in the file: each page is read
  * at most once and no two entries share bytes, so the work is linear in the file's size.
  */
-import { ByteReader, byteString, MalformedBytes } from "../../base/bytes.js";
-import { compareSpans, type Span } from "../../base/native.js";
+import { ByteReader, byteString, MalformedBytes } from "../../base/bytes.ts";
+import { compareSpans, type Span } from "../../base/native.ts";
 import {
   BUCKET_FLAG,
   BUCKET_HEAD_BYTES,
@@ -16,8 +16,8 @@ import {
   PAGE_HEAD_BYTES,
   PAGE_KIND,
   VERSION,
-} from "./bolt-format.js";
-import { gathered, type ReadAt } from "./gathered-reads.js";
+} from "./bolt-format.ts";
+import { gathered, type ReadAt } from "./gathered-reads.ts";
 
 const PAGE_BYTES_MIN = 1024;
 const PAGE_BYTES_MAX = 65_536;

@@ -4,12 +4,12 @@
  * Measuring needs only the lengths of the entries.
  */
 
-import { assert } from "../../base/assert.js";
-import { ByteWriter, EMPTY_BYTES } from "../../base/bytes.js";
-import { FieldWriter } from "../../base/field-writer.js";
-import { SLICE_UNITS } from "../../base/slices.js";
-import { utf8Encode } from "../../base/utf8.js";
-import type { Budget } from "../kv/operations/budget.js";
+import { assert } from "../../base/assert.ts";
+import { ByteWriter, EMPTY_BYTES } from "../../base/bytes.ts";
+import { FieldWriter } from "../../base/field-writer.ts";
+import { SLICE_UNITS } from "../../base/slices.ts";
+import { utf8Encode } from "../../base/utf8.ts";
+import type { Budget } from "../kv/operations/budget.ts";
 import {
   BUCKET_FLAG,
   ELEMENT_BYTES,
@@ -21,7 +21,7 @@ import {
   PAGE_HEAD_BYTES,
   PAGE_KIND,
   VERSION,
-} from "./bolt-format.js";
+} from "./bolt-format.ts";
 
 export const PAGE_BYTES = 4096;
 /** A leaf takes a further page rather than leave more than this share empty, because etcd's quota counts the whole file. */

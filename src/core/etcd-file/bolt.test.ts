@@ -1,9 +1,9 @@
 /** The page layer: what is written is read back, in trees that bbolt can go on with, and each kind of damage has its error. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Entry, metaChecksum } from "./bolt-format.js";
-import { PAGE_BYTES } from "./bolt-writer.js";
-import { boltOf, openBolt } from "./testing/files.js";
+import { type Entry, metaChecksum } from "./bolt-format.ts";
+import { PAGE_BYTES } from "./bolt-writer.ts";
+import { boltOf, openBolt } from "./testing/files.ts";
 
 function entries(count: number, keyBytes: number, valueBytes: number): Entry[] {
   return Array.from({ length: count }, (_, i) => {

@@ -2,10 +2,10 @@
  * Counts what a store would hold after loading a database, without building it. A key is known by a hash of 63 bits: among ten million
  * keys, the chance that two are counted as one is about 1 in 200,000.
  */
-import { LEASE_OVERHEAD_BYTES, VERSION_OVERHEAD_BYTES } from "../kv/limits.js";
-import { type LeaseId, NO_LEASE, type Pair } from "../kv/model.js";
-import { FIRST_TABLE_BYTES } from "../kv/versions/mvcc.js";
-import { HASH_SEED, ItemHasher } from "../kv/versions/state-hash.js";
+import { LEASE_OVERHEAD_BYTES, VERSION_OVERHEAD_BYTES } from "../kv/limits.ts";
+import { type LeaseId, NO_LEASE, type Pair } from "../kv/model.ts";
+import { FIRST_TABLE_BYTES } from "../kv/versions/mvcc.ts";
+import { HASH_SEED, ItemHasher } from "../kv/versions/state-hash.ts";
 
 /** The words of a slot. A free one has LOW 0, and a deleted key has WEIGHT 0. */
 const HIGH = 0;

@@ -4,17 +4,17 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nextChance, nextInt, type Prng, seedPrng } from "../../base/prng.js";
-import { SEED, sized } from "../../base/testing/run-settings.js";
-import { OPERATOR } from "../kv/auth/model.js";
-import type { KvStore } from "../kv/kv-store.js";
-import { leaseId } from "../kv/model.js";
-import type { Command } from "../kv/operations/command.js";
-import { Store } from "../kv/store.js";
-import { randomCommand } from "../kv/testing/generate.js";
-import { bytes, chunksOf, restoreFrom, run } from "../kv/testing/kit.js";
-import { randomChange, runAs } from "../kv/testing/users.js";
-import { fileOf } from "./testing/files.js";
+import { nextChance, nextInt, type Prng, seedPrng } from "../../base/prng.ts";
+import { SEED, sized } from "../../base/testing/run-settings.ts";
+import { OPERATOR } from "../kv/auth/model.ts";
+import type { KvStore } from "../kv/kv-store.ts";
+import { leaseId } from "../kv/model.ts";
+import type { Command } from "../kv/operations/command.ts";
+import { Store } from "../kv/store.ts";
+import { randomCommand } from "../kv/testing/generate.ts";
+import { bytes, chunksOf, restoreFrom, run } from "../kv/testing/kit.ts";
+import { randomChange, runAs } from "../kv/testing/users.ts";
+import { fileOf } from "./testing/files.ts";
 
 const SEEDS = sized({ short: 4, full: 100 });
 const COMMANDS = 300;

@@ -1,9 +1,9 @@
 /** Writes a store as etcd's database, in slices. Sessions, tokens and the quota have no place in it. */
-import { EMPTY_BYTES } from "../../base/bytes.js";
-import { utf8Encode } from "../../base/utf8.js";
-import type { HistoryImage } from "../kv/kv-store.js";
-import type { Entry } from "./bolt-format.js";
-import { type Buckets, type Items, itemOf, measureBolt, PAGE_BYTES, writeBolt } from "./bolt-writer.js";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { utf8Encode } from "../../base/utf8.ts";
+import type { HistoryImage } from "../kv/kv-store.ts";
+import type { Entry } from "./bolt-format.ts";
+import { type Buckets, type Items, itemOf, measureBolt, PAGE_BYTES, writeBolt } from "./bolt-writer.ts";
 import {
   AUTH_ENABLED,
   AUTH_REVISION,
@@ -16,7 +16,7 @@ import {
   writeRole,
   writeStamp,
   writeUser,
-} from "./records.js";
+} from "./records.ts";
 
 type Entries = Iterable<Items>;
 

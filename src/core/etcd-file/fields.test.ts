@@ -1,6 +1,6 @@
 import { equal, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { Fields } from "./fields.js";
+import { Fields } from "./fields.ts";
 
 test("a field of fixed width is no number, and is ignored unless it is asked for", () => {
   const fields = new Fields(Uint8Array.of(0x0d, 1, 0, 0, 0, 0x10, 7));

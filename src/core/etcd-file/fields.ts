@@ -1,9 +1,9 @@
 /** The values in etcd's file as protobuf messages. Unlike generated code, the reader refuses a field of the wrong wire type. */
-import { assert } from "../../base/assert.js";
-import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
-import { bytesTag, FieldReader, numberTag } from "../../base/field-reader.js";
-import { FIELD_BYTES_MAX, FieldWriter } from "../../base/field-writer.js";
-import { uncleared } from "../../base/native.js";
+import { assert } from "../../base/assert.ts";
+import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.ts";
+import { bytesTag, FieldReader, numberTag } from "../../base/field-reader.ts";
+import { FIELD_BYTES_MAX, FieldWriter } from "../../base/field-writer.ts";
+import { uncleared } from "../../base/native.ts";
 
 const reader = new FieldReader();
 const writer = new FieldWriter();

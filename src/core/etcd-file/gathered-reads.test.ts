@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { gathered } from "./gathered-reads.js";
+import { gathered } from "./gathered-reads.ts";
 
 const PAGE_BYTES = 4096;
 

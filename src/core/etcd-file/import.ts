@@ -2,18 +2,18 @@
  * Makes a store from etcd's database: keys with their history, leases, users and roles. The result depends on the file alone, so members
  * that read the same file get the same state hash. Throws MalformedBytes or EtcdFileRefused.
  */
-import { byteString, MalformedBytes } from "../../base/bytes.js";
-import { formatBytes } from "../../base/quantities.js";
-import { listingProblem } from "../kv/auth/listing.js";
-import type { UserListing } from "../kv/auth/model.js";
-import type { KvStore } from "../kv/kv-store.js";
-import { KEY_BYTES_MAX, LEASES_MAX, VALUE_BYTES_MAX } from "../kv/limits.js";
-import { EMPTY_REVISION, type Pair } from "../kv/model.js";
-import type { HistoryLoad } from "../kv/snapshot/history-load.js";
-import { Store } from "../kv/store.js";
-import type { Entry } from "./bolt-format.js";
-import type { BoltReader, LeafEntry } from "./bolt-reader.js";
-import { Census } from "./census.js";
+import { byteString, MalformedBytes } from "../../base/bytes.ts";
+import { formatBytes } from "../../base/quantities.ts";
+import { listingProblem } from "../kv/auth/listing.ts";
+import type { UserListing } from "../kv/auth/model.ts";
+import type { KvStore } from "../kv/kv-store.ts";
+import { KEY_BYTES_MAX, LEASES_MAX, VALUE_BYTES_MAX } from "../kv/limits.ts";
+import { EMPTY_REVISION, type Pair } from "../kv/model.ts";
+import type { HistoryLoad } from "../kv/snapshot/history-load.ts";
+import { Store } from "../kv/store.ts";
+import type { Entry } from "./bolt-format.ts";
+import type { BoltReader, LeafEntry } from "./bolt-reader.ts";
+import { Census } from "./census.ts";
 import {
   AUTH_ENABLED,
   AUTH_REVISION,
@@ -28,7 +28,7 @@ import {
   readStamp,
   readUser,
   readVersion,
-} from "./records.js";
+} from "./records.ts";
 
 /** A higher revision would leave too few safe integers. */
 const REVISION_MAX = 2 ** 52;

@@ -1,7 +1,7 @@
 /** etcd's write-ahead log, read only as far as needed to tell what an entry can change. Checksums are left to etcd. */
-import { MalformedBytes } from "../../base/bytes.js";
-import { FENCE_ID } from "../../base/fence.js";
-import { Fields } from "./fields.js";
+import { MalformedBytes } from "../../base/bytes.ts";
+import { FENCE_ID } from "../../base/fence.ts";
+import { Fields } from "./fields.ts";
 
 /** The types of etcd's records that matter here. */
 export const RECORD = { metadata: 1n, entry: 2n, snapshot: 5n } as const;

@@ -2,19 +2,19 @@
  * What etcd keeps in its buckets, in both directions (docs/internals/storage.md §3). Numbers in keys are big-endian. Readers throw
  * MalformedBytes.
  */
-import { MalformedBytes } from "../../base/bytes.js";
-import { FENCE_ID } from "../../base/fence.js";
-import type { FieldWriter } from "../../base/field-writer.js";
-import { utf8Decode, utf8Encode } from "../../base/utf8.js";
-import type { Account, Permission, Role } from "../kv/auth/model.js";
-import type { PortableLease } from "../kv/kv-store.js";
-import { LEASE_TTL_SECONDS_MAX } from "../kv/limits.js";
-import { EMPTY_REVISION, leaseId, newFound, type Pair, type PairList, revision } from "../kv/model.js";
-import { pairBytes, writePairFields } from "../kv/pair-fields.js";
-import type { Entry } from "./bolt-format.js";
-import type { LeafEntry } from "./bolt-reader.js";
-import type { Item } from "./bolt-writer.js";
-import { encodeFields, Fields } from "./fields.js";
+import { MalformedBytes } from "../../base/bytes.ts";
+import { FENCE_ID } from "../../base/fence.ts";
+import type { FieldWriter } from "../../base/field-writer.ts";
+import { utf8Decode, utf8Encode } from "../../base/utf8.ts";
+import type { Account, Permission, Role } from "../kv/auth/model.ts";
+import type { PortableLease } from "../kv/kv-store.ts";
+import { LEASE_TTL_SECONDS_MAX } from "../kv/limits.ts";
+import { EMPTY_REVISION, leaseId, newFound, type Pair, type PairList, revision } from "../kv/model.ts";
+import { pairBytes, writePairFields } from "../kv/pair-fields.ts";
+import type { Entry } from "./bolt-format.ts";
+import type { LeafEntry } from "./bolt-reader.ts";
+import type { Item } from "./bolt-writer.ts";
+import { encodeFields, Fields } from "./fields.ts";
 
 /** In ascending order. */
 export const BUCKETS = [

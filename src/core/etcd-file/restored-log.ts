@@ -1,7 +1,7 @@
 /** The log that etcd's `snapshot restore` writes beside the database: who the server is, and the members of the new cluster. */
-import { byteString, MalformedBytes } from "../../base/bytes.js";
-import { Fields } from "./fields.js";
-import { LENGTH_BYTES, RECORD, recordsOf } from "./log.js";
+import { byteString, MalformedBytes } from "../../base/bytes.ts";
+import { Fields } from "./fields.ts";
+import { LENGTH_BYTES, RECORD, recordsOf } from "./log.ts";
 
 export type RestoredMember = { readonly name: string; readonly peerUrls: readonly string[]; readonly isOwn: boolean };
 

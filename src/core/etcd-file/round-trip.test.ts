@@ -4,22 +4,22 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
-import { nextInt, type Prng, seedPrng } from "../../base/prng.js";
-import { SEED, SLOW, sized } from "../../base/testing/run-settings.js";
-import { listUsers } from "../kv/auth/listing.js";
-import { OPERATOR } from "../kv/auth/model.js";
-import type { KvStore } from "../kv/kv-store.js";
-import { KEY_BYTES_MAX } from "../kv/limits.js";
-import { FIRST_KEY, leaseId, OPEN_END, revision } from "../kv/model.js";
-import { Store } from "../kv/store.js";
-import { randomCommand } from "../kv/testing/generate.js";
-import { bytes, chunksOf, eventsOf, keysOfLease, leasesOf, put, restoreFrom, run } from "../kv/testing/kit.js";
-import { manage, randomChange, runAs } from "../kv/testing/users.js";
-import type { Entry } from "./bolt-format.js";
-import { type Imported, storageVersionOf, surveyStore } from "./import.js";
-import { EtcdFileRefused, writeLease, writeStamp, writeUser, writeVersion } from "./records.js";
-import { boltOf, fileOf, importOf as loadOf, openBolt } from "./testing/files.js";
+import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.ts";
+import { nextInt, type Prng, seedPrng } from "../../base/prng.ts";
+import { SEED, SLOW, sized } from "../../base/testing/run-settings.ts";
+import { listUsers } from "../kv/auth/listing.ts";
+import { OPERATOR } from "../kv/auth/model.ts";
+import type { KvStore } from "../kv/kv-store.ts";
+import { KEY_BYTES_MAX } from "../kv/limits.ts";
+import { FIRST_KEY, leaseId, OPEN_END, revision } from "../kv/model.ts";
+import { Store } from "../kv/store.ts";
+import { randomCommand } from "../kv/testing/generate.ts";
+import { bytes, chunksOf, eventsOf, keysOfLease, leasesOf, put, restoreFrom, run } from "../kv/testing/kit.ts";
+import { manage, randomChange, runAs } from "../kv/testing/users.ts";
+import type { Entry } from "./bolt-format.ts";
+import { type Imported, storageVersionOf, surveyStore } from "./import.ts";
+import { EtcdFileRefused, writeLease, writeStamp, writeUser, writeVersion } from "./records.ts";
+import { boltOf, fileOf, importOf as loadOf, openBolt } from "./testing/files.ts";
 
 const SEEDS = sized({ short: 6, full: 20 });
 

@@ -1,6 +1,6 @@
 /** The hash that etcd's `snapshot status` shows of a file, so that operators can compare it. */
-import { crc32c } from "../../base/crc32c.js";
-import type { BoltReader } from "./bolt-reader.js";
+import { crc32c } from "../../base/crc32c.ts";
+import type { BoltReader } from "./bolt-reader.ts";
 
 /** A CRC-32C over each bucket's name, keys and values. It reads all buckets. */
 export async function statusHashOf(bolt: BoltReader): Promise<number> {

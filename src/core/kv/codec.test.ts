@@ -1,17 +1,17 @@
 /** The formats: commands, batches and replies go there and back; every cut and many a flipped bit is refused or read, never worse. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MalformedBytes } from "../../base/bytes.js";
-import { LEVEL_MAX } from "../../base/levels.js";
-import { nextInt, seedPrng } from "../../base/prng.js";
-import { SLOW } from "../../base/testing/run-settings.js";
-import type { SessionId } from "./model.js";
-import { BATCH_VERSION, BatchBuilder, BatchCursor } from "./operations/batch.js";
-import { checkBatch, decodeCommand, encodeCommand, encodePlainPut } from "./operations/command.js";
-import { decodeReply, encodeReply } from "./operations/reply.js";
-import { Store } from "./store.js";
-import { randomCommand } from "./testing/generate.js";
-import { bytes, DEAF, payloadOf, Recorder } from "./testing/kit.js";
+import { MalformedBytes } from "../../base/bytes.ts";
+import { LEVEL_MAX } from "../../base/levels.ts";
+import { nextInt, seedPrng } from "../../base/prng.ts";
+import { SLOW } from "../../base/testing/run-settings.ts";
+import type { SessionId } from "./model.ts";
+import { BATCH_VERSION, BatchBuilder, BatchCursor } from "./operations/batch.ts";
+import { checkBatch, decodeCommand, encodeCommand, encodePlainPut } from "./operations/command.ts";
+import { decodeReply, encodeReply } from "./operations/reply.ts";
+import { Store } from "./store.ts";
+import { randomCommand } from "./testing/generate.ts";
+import { bytes, DEAF, payloadOf, Recorder } from "./testing/kit.ts";
 
 function readable(decode: (input: Uint8Array) => unknown, input: Uint8Array): boolean {
   try {

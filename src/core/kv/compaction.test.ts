@@ -4,14 +4,14 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { concatBytes } from "../../base/bytes.js";
-import { LEVEL_MAX } from "../../base/levels.js";
-import { SLOW } from "../../base/testing/run-settings.js";
-import { utf8Decode } from "../../base/utf8.js";
-import type { HistoryImage, KvStore } from "./kv-store.js";
-import { FIRST_KEY, OPEN_END } from "./model.js";
-import { Store } from "./store.js";
-import { bytes, chunksOf, eventsOf, put, restoreFrom, run } from "./testing/kit.js";
+import { concatBytes } from "../../base/bytes.ts";
+import { LEVEL_MAX } from "../../base/levels.ts";
+import { SLOW } from "../../base/testing/run-settings.ts";
+import { utf8Decode } from "../../base/utf8.ts";
+import type { HistoryImage, KvStore } from "./kv-store.ts";
+import { FIRST_KEY, OPEN_END } from "./model.ts";
+import { Store } from "./store.ts";
+import { bytes, chunksOf, eventsOf, put, restoreFrom, run } from "./testing/kit.ts";
 
 /** etcd's `Compact` at the newest revision. */
 const compact = (store: KvStore, level = LEVEL_MAX): string => run(store, { kind: "compact", revision: store.revision - 1 }, level).kind;

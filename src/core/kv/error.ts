@@ -2,8 +2,8 @@
  * The state machine's refusals. A refusal is an ordinary, replicated result and never an exception.
  * Each kind has etcd's text where etcd has the case; kinds are numbered for the codec and never renumbered.
  */
-import { MalformedBytes } from "../../base/bytes.js";
-import { AUTH_ERROR_TEXTS, type AuthErrorKind } from "./auth/errors.js";
+import { MalformedBytes } from "../../base/bytes.ts";
+import { AUTH_ERROR_TEXTS, type AuthErrorKind } from "./auth/errors.ts";
 
 export type KvErrorKind =
   | AuthErrorKind

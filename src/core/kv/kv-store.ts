@@ -3,11 +3,11 @@
  * Everything is synchronous and determined by the log. Only the memory layout depends on when `maintain` is called.
  */
 
-import type { Hash64 } from "../../base/hash64.js";
-import type { Auth } from "./auth/auth-table.js";
-import type { Caller, UserListing } from "./auth/model.js";
-import type { KvError } from "./error.js";
-import type { Lease, LeaseTable } from "./leases/lease-table.js";
+import type { Hash64 } from "../../base/hash64.ts";
+import type { Auth } from "./auth/auth-table.ts";
+import type { Caller, UserListing } from "./auth/model.ts";
+import type { KvError } from "./error.ts";
+import type { Lease, LeaseTable } from "./leases/lease-table.ts";
 import type {
   Found,
   HistoryEvent,
@@ -20,10 +20,10 @@ import type {
   Revision,
   SessionId,
   TxnRequest,
-} from "./model.js";
-import type { ReplySink } from "./operations/reply.js";
-import type { ClientSessions } from "./sessions/session-table.js";
-import type { Positions } from "./versions/positions.js";
+} from "./model.ts";
+import type { ReplySink } from "./operations/reply.ts";
+import type { ClientSessions } from "./sessions/session-table.ts";
+import type { Positions } from "./versions/positions.ts";
 
 /** A range read that runs in slices, all at one revision. It fails if that revision is compacted meanwhile. */
 export interface RangeScan {

@@ -5,15 +5,15 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nextInt, seedPrng } from "../../base/prng.js";
-import type { KvStore } from "./kv-store.js";
-import { VERSION_OVERHEAD_BYTES } from "./limits.js";
-import { FIRST_KEY, NO_SESSION, OPEN_END } from "./model.js";
-import { BatchBuilder } from "./operations/batch.js";
-import { encodeCommand, encodePlainPut } from "./operations/command.js";
-import { Store } from "./store.js";
-import { bytes, chunksOf, DEAF, payloadOf, put, restoreFrom, run } from "./testing/kit.js";
-import { FIRST_PAGE_BYTES, LARGE_PAGE_BYTES, PAGE_BYTES } from "./versions/slab.js";
+import { nextInt, seedPrng } from "../../base/prng.ts";
+import type { KvStore } from "./kv-store.ts";
+import { VERSION_OVERHEAD_BYTES } from "./limits.ts";
+import { FIRST_KEY, NO_SESSION, OPEN_END } from "./model.ts";
+import { BatchBuilder } from "./operations/batch.ts";
+import { encodeCommand, encodePlainPut } from "./operations/command.ts";
+import { Store } from "./store.ts";
+import { bytes, chunksOf, DEAF, payloadOf, put, restoreFrom, run } from "./testing/kit.ts";
+import { FIRST_PAGE_BYTES, LARGE_PAGE_BYTES, PAGE_BYTES } from "./versions/slab.ts";
 
 const ALL = { key: FIRST_KEY, rangeEnd: OPEN_END };
 const keyOf = (index: number): Uint8Array => bytes(`key/${String((index * 7919) % 1_000_003).padStart(12, "0")}`);

@@ -2,8 +2,8 @@
  * The data model of the store: pairs, requests and results as plain values. They follow etcd's data model, so that its API is a conversion.
  * Nothing here holds state, and nothing here is allocated per put on the hot path.
  */
-import { assert } from "../../base/assert.js";
-import type { Brand } from "../../base/brand.js";
+import { assert } from "../../base/assert.ts";
+import type { Brand } from "../../base/brand.ts";
 
 /** A point in the history of the store: 1 is the empty store, each write adds one. 0 in a request means now. */
 export type Revision = Brand<number, "Revision">;

@@ -2,7 +2,7 @@
  * The rules by which the state machine applied the slots of old levels (PROTOCOL §4.10). No new slot has such a level. But a replay, a
  * member that catches up, and a coordinator that decides what an old one had proposed must all get the results that its release got.
  */
-import { KEY_BYTES_MAX, TXN_OPERATIONS_HIGHEST } from "./limits.js";
+import { KEY_BYTES_MAX, TXN_OPERATIONS_HIGHEST } from "./limits.ts";
 
 export type SlotRules = {
   /** The most compares, and the most operations in either branch, of one transaction. A nested one has what its parent leaves. */

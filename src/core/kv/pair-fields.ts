@@ -1,6 +1,6 @@
 /** A pair of the store as the fields of etcd's message KeyValue, which its API sends and its file holds. */
-import { type FieldWriter, fieldBytes, int64Bytes, numberBytes } from "../../base/field-writer.js";
-import type { Found } from "./model.js";
+import { type FieldWriter, fieldBytes, int64Bytes, numberBytes } from "../../base/field-writer.ts";
+import type { Found } from "./model.ts";
 
 /** The fields of mvccpb.KeyValue. */
 export const PAIR = { key: 1, createRevision: 2, modRevision: 3, version: 4, value: 5, lease: 6 } as const;

@@ -5,22 +5,22 @@
  */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_MAX } from "../../base/levels.js";
-import { nextChance, type Prng, seedPrng } from "../../base/prng.js";
-import { sized } from "../../base/testing/run-settings.js";
-import { KINDS, type KvErrorKind } from "./error.js";
-import type { KvStore } from "./kv-store.js";
-import type { SessionLimits } from "./sessions/session-table.js";
-import { Store } from "./store.js";
-import { chunksOf, restoreWith } from "./testing/kit.js";
-import { BusyStore, type Question } from "./testing/log/busy-store.js";
-import { CHANGES, COMMANDS } from "./testing/log/commands.js";
-import { pick } from "./testing/log/draw.js";
-import { applyAtOnce, equalLines, lineOf } from "./testing/log/lines.js";
-import { type Batch, type LogOptions, RandomLog, runLogs } from "./testing/log/random-log.js";
-import { finish, glance, READERS, type Reader, WHOLE_READERS } from "./testing/log/readers.js";
-import { FOLDERS } from "./testing/log/requests.js";
-import { countShortcuts } from "./testing/log/shortcuts.js";
+import { LEVEL_MAX } from "../../base/levels.ts";
+import { nextChance, type Prng, seedPrng } from "../../base/prng.ts";
+import { sized } from "../../base/testing/run-settings.ts";
+import { KINDS, type KvErrorKind } from "./error.ts";
+import type { KvStore } from "./kv-store.ts";
+import type { SessionLimits } from "./sessions/session-table.ts";
+import { Store } from "./store.ts";
+import { chunksOf, restoreWith } from "./testing/kit.ts";
+import { BusyStore, type Question } from "./testing/log/busy-store.ts";
+import { CHANGES, COMMANDS } from "./testing/log/commands.ts";
+import { pick } from "./testing/log/draw.ts";
+import { applyAtOnce, equalLines, lineOf } from "./testing/log/lines.ts";
+import { type Batch, type LogOptions, RandomLog, runLogs } from "./testing/log/random-log.ts";
+import { finish, glance, READERS, type Reader, WHOLE_READERS } from "./testing/log/readers.ts";
+import { FOLDERS } from "./testing/log/requests.ts";
+import { countShortcuts } from "./testing/log/shortcuts.ts";
 
 /** The refusals that only an API gives, and those that take far more memory than these logs. */
 const OUT_OF_REACH: readonly KvErrorKind[] = [

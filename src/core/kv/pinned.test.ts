@@ -1,15 +1,15 @@
 /** Answers that are sent as their clients read: pins against compaction, and replies too long to be copied. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_MAX } from "../../base/levels.js";
-import type { KvStore, PinnedPairs } from "./kv-store.js";
-import { REPLY_BYTES_MAX } from "./limits.js";
-import { FIRST_KEY, leaseId, newFound, OPEN_END, type PairList } from "./model.js";
-import { runToEnd } from "./operations/budget.js";
-import type { Command } from "./operations/command.js";
-import type { Reply } from "./operations/reply.js";
-import { Store } from "./store.js";
-import { chunksOf, payloadOf, put, Recorder, restoreFrom, run } from "./testing/kit.js";
+import { LEVEL_MAX } from "../../base/levels.ts";
+import type { KvStore, PinnedPairs } from "./kv-store.ts";
+import { REPLY_BYTES_MAX } from "./limits.ts";
+import { FIRST_KEY, leaseId, newFound, OPEN_END, type PairList } from "./model.ts";
+import { runToEnd } from "./operations/budget.ts";
+import type { Command } from "./operations/command.ts";
+import type { Reply } from "./operations/reply.ts";
+import { Store } from "./store.ts";
+import { chunksOf, payloadOf, put, Recorder, restoreFrom, run } from "./testing/kit.ts";
 
 const ALL = { key: FIRST_KEY, rangeEnd: OPEN_END };
 

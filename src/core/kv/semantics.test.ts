@@ -4,16 +4,16 @@
  */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { LEVEL_MAX } from "../../base/levels.js";
-import type { KvError, KvErrorKind } from "./error.js";
-import { errorText } from "./error.js";
-import type { KvStore } from "./kv-store.js";
-import { KEY_BYTES_MAX, REPLY_BYTES_MAX, TXN_OPERATIONS_HIGHEST, TXN_OPERATIONS_MAX, VALUE_BYTES_MAX } from "./limits.js";
-import { type Compare, FIRST_KEY, type LeaseId, OPEN_END, type Operation, prefixEnd, type RangeResult } from "./model.js";
-import type { Reply } from "./operations/reply.js";
-import { mayWrite } from "./operations/txn.js";
-import { Store } from "./store.js";
-import { bytes, eventsOf, put, run } from "./testing/kit.js";
+import { LEVEL_MAX } from "../../base/levels.ts";
+import type { KvError, KvErrorKind } from "./error.ts";
+import { errorText } from "./error.ts";
+import type { KvStore } from "./kv-store.ts";
+import { KEY_BYTES_MAX, REPLY_BYTES_MAX, TXN_OPERATIONS_HIGHEST, TXN_OPERATIONS_MAX, VALUE_BYTES_MAX } from "./limits.ts";
+import { type Compare, FIRST_KEY, type LeaseId, OPEN_END, type Operation, prefixEnd, type RangeResult } from "./model.ts";
+import type { Reply } from "./operations/reply.ts";
+import { mayWrite } from "./operations/txn.ts";
+import { Store } from "./store.ts";
+import { bytes, eventsOf, put, run } from "./testing/kit.ts";
 
 const ALL = { key: FIRST_KEY, rangeEnd: OPEN_END };
 

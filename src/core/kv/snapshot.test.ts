@@ -4,16 +4,16 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EMPTY_BYTES } from "../../base/bytes.js";
-import { nextInt, seedPrng } from "../../base/prng.js";
-import { sized } from "../../base/testing/run-settings.js";
-import type { KvStore } from "./kv-store.js";
-import { SNAPSHOT_CHUNK_BYTES } from "./limits.js";
-import type { LeaseId } from "./model.js";
-import { RECORD_TAG, SnapshotFailure } from "./snapshot/snapshot-format.js";
-import { Store } from "./store.js";
-import { randomCommand } from "./testing/generate.js";
-import { bytes, chunksOf, DEAF, payloadOf, put, restoreFrom, run, runIn } from "./testing/kit.js";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { nextInt, seedPrng } from "../../base/prng.ts";
+import { sized } from "../../base/testing/run-settings.ts";
+import type { KvStore } from "./kv-store.ts";
+import { SNAPSHOT_CHUNK_BYTES } from "./limits.ts";
+import type { LeaseId } from "./model.ts";
+import { RECORD_TAG, SnapshotFailure } from "./snapshot/snapshot-format.ts";
+import { Store } from "./store.ts";
+import { randomCommand } from "./testing/generate.ts";
+import { bytes, chunksOf, DEAF, payloadOf, put, restoreFrom, run, runIn } from "./testing/kit.ts";
 
 /** The part of a header on leases, in a store without any: two small numbers and one of 64 bits. */
 const LEASE_FIELDS_BYTES = 10;

@@ -7,15 +7,15 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Model } from "../../../sim/model/model.js";
-import { MalformedBytes } from "../../base/bytes.js";
-import { LEVEL_MAX, LEVEL_MIN } from "../../base/levels.js";
-import { nextChance, nextInt, type Prng, seedPrng } from "../../base/prng.js";
-import { SEED, SLOW, sized } from "../../base/testing/run-settings.js";
-import type { KvStore } from "./kv-store.js";
-import { FIRST_KEY, type LeaseId, OPEN_END } from "./model.js";
-import { Store } from "./store.js";
-import { randomCommand, randomRange } from "./testing/generate.js";
+import { Model } from "../../../sim/model/model.ts";
+import { MalformedBytes } from "../../base/bytes.ts";
+import { LEVEL_MAX, LEVEL_MIN } from "../../base/levels.ts";
+import { nextChance, nextInt, type Prng, seedPrng } from "../../base/prng.ts";
+import { SEED, SLOW, sized } from "../../base/testing/run-settings.ts";
+import type { KvStore } from "./kv-store.ts";
+import { FIRST_KEY, type LeaseId, OPEN_END } from "./model.ts";
+import { Store } from "./store.ts";
+import { randomCommand, randomRange } from "./testing/generate.ts";
 import {
   chunksOf,
   DEAF,
@@ -27,7 +27,7 @@ import {
   type Request,
   restoreFrom,
   unlisted,
-} from "./testing/kit.js";
+} from "./testing/kit.ts";
 
 const LIMITS = { sessions: 4, replies: 1000, replyBytes: 1e9 };
 

@@ -20,15 +20,15 @@
  * - `command.ts`, `operation-codec.ts`, `batch.ts`, `reply.ts` are the formats.
  */
 
-import { assert, present } from "../../base/assert.js";
-import { MalformedBytes } from "../../base/bytes.js";
-import type { Hash64 } from "../../base/hash64.js";
-import { LEVEL_MAX, LEVEL_MIN } from "../../base/levels.js";
-import { type Auth, AuthTable } from "./auth/auth-table.js";
-import { loadUsers } from "./auth/listing.js";
-import { type Caller, NOBODY, type UserListing } from "./auth/model.js";
-import { checkOwner, checkRange as checkRight, isProofStale, mayReadReply } from "./auth/rights.js";
-import { type KvError, kvError } from "./error.js";
+import { assert, present } from "../../base/assert.ts";
+import { MalformedBytes } from "../../base/bytes.ts";
+import type { Hash64 } from "../../base/hash64.ts";
+import { LEVEL_MAX, LEVEL_MIN } from "../../base/levels.ts";
+import { type Auth, AuthTable } from "./auth/auth-table.ts";
+import { loadUsers } from "./auth/listing.ts";
+import { type Caller, NOBODY, type UserListing } from "./auth/model.ts";
+import { checkOwner, checkRange as checkRight, isProofStale, mayReadReply } from "./auth/rights.ts";
+import { type KvError, kvError } from "./error.ts";
 import type {
   HistoryImage,
   HistoryReader,
@@ -43,10 +43,10 @@ import type {
   RangeScan,
   ReadView,
   Restore,
-} from "./kv-store.js";
-import { LeaseKeyScan } from "./leases/lease-keys.js";
-import type { Lease } from "./leases/lease-table.js";
-import { TXN_OPERATIONS_MAX, VALUE_BYTES_MAX, VERSION_OVERHEAD_BYTES } from "./limits.js";
+} from "./kv-store.ts";
+import { LeaseKeyScan } from "./leases/lease-keys.ts";
+import type { Lease } from "./leases/lease-table.ts";
+import { TXN_OPERATIONS_MAX, VALUE_BYTES_MAX, VERSION_OVERHEAD_BYTES } from "./limits.ts";
 import {
   type Found,
   NO_SESSION,
@@ -59,34 +59,34 @@ import {
   revision,
   type SessionId,
   type TxnRequest,
-} from "./model.js";
-import { CURRENT_RULES, rulesOf, type SlotRules } from "./old-rules.js";
-import { applyCommand } from "./operations/apply.js";
-import { BatchCursor } from "./operations/batch.js";
-import type { Budget, Sliced } from "./operations/budget.js";
-import { COMMAND_TAG, decodeCommand, readSignature } from "./operations/command.js";
-import { type ApplyContext, refusal } from "./operations/context.js";
-import { listsTooMuch } from "./operations/listing.js";
-import { pinRange } from "./operations/pinned.js";
-import { PinnedTxnRead } from "./operations/pinned-txn.js";
-import { Quota } from "./operations/quota.js";
-import { RangeWork } from "./operations/range.js";
-import type { Execution, Reply, ReplySink } from "./operations/reply.js";
-import { mayWrite, readShortTxn } from "./operations/txn.js";
-import { keptForm, replyFromKept } from "./sessions/kept-reply.js";
-import { type KeptReply, REPLY_STATE, type Session } from "./sessions/session.js";
-import { type ClientSessions, SESSION_LIMITS, type SessionLimits, SessionTable } from "./sessions/session-table.js";
-import { openHistoryImage } from "./snapshot/history-image.js";
-import { HistoryLoad } from "./snapshot/history-load.js";
-import { type RestoredState, SnapshotRestore } from "./snapshot/snapshot-restore.js";
-import { SnapshotView } from "./snapshot/snapshot-view.js";
-import type { Mend } from "./torn-sessions.js";
-import { HistoryWalk } from "./versions/history.js";
-import { IndexWalk, versionsOf } from "./versions/key-walk.js";
-import { Mvcc } from "./versions/mvcc.js";
-import { Reclaimer } from "./versions/reclaim.js";
-import { HASH_SEED, hashText, ItemHasher } from "./versions/state-hash.js";
-import { NO_ROW } from "./versions/versions.js";
+} from "./model.ts";
+import { CURRENT_RULES, rulesOf, type SlotRules } from "./old-rules.ts";
+import { applyCommand } from "./operations/apply.ts";
+import { BatchCursor } from "./operations/batch.ts";
+import type { Budget, Sliced } from "./operations/budget.ts";
+import { COMMAND_TAG, decodeCommand, readSignature } from "./operations/command.ts";
+import { type ApplyContext, refusal } from "./operations/context.ts";
+import { listsTooMuch } from "./operations/listing.ts";
+import { pinRange } from "./operations/pinned.ts";
+import { PinnedTxnRead } from "./operations/pinned-txn.ts";
+import { Quota } from "./operations/quota.ts";
+import { RangeWork } from "./operations/range.ts";
+import type { Execution, Reply, ReplySink } from "./operations/reply.ts";
+import { mayWrite, readShortTxn } from "./operations/txn.ts";
+import { keptForm, replyFromKept } from "./sessions/kept-reply.ts";
+import { type KeptReply, REPLY_STATE, type Session } from "./sessions/session.ts";
+import { type ClientSessions, SESSION_LIMITS, type SessionLimits, SessionTable } from "./sessions/session-table.ts";
+import { openHistoryImage } from "./snapshot/history-image.ts";
+import { HistoryLoad } from "./snapshot/history-load.ts";
+import { type RestoredState, SnapshotRestore } from "./snapshot/snapshot-restore.ts";
+import { SnapshotView } from "./snapshot/snapshot-view.ts";
+import type { Mend } from "./torn-sessions.ts";
+import { HistoryWalk } from "./versions/history.ts";
+import { IndexWalk, versionsOf } from "./versions/key-walk.ts";
+import { Mvcc } from "./versions/mvcc.ts";
+import { Reclaimer } from "./versions/reclaim.ts";
+import { HASH_SEED, hashText, ItemHasher } from "./versions/state-hash.ts";
+import { NO_ROW } from "./versions/versions.ts";
 
 /** The reclaiming done for each write, in units of work: twice what it leaves behind, so that no load can outrun it. */
 const RECLAIM_UNITS_PER_WRITE = 4;

@@ -1,16 +1,16 @@
 /** Snapshots with a torn session, spliced from two views of one store as 0.2.0 could write them. A real one is in test/release. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EMPTY_BYTES } from "../../base/bytes.js";
-import type { KvStore, Restore } from "./kv-store.js";
-import { SNAPSHOT_CHUNK_BYTES } from "./limits.js";
-import { NO_SESSION, sessionId } from "./model.js";
-import { BatchBuilder } from "./operations/batch.js";
-import { type Command, encodeCommand } from "./operations/command.js";
-import { SNAPSHOT_MAGIC, SnapshotFailure, SnapshotTorn } from "./snapshot/snapshot-format.js";
-import { Store } from "./store.js";
-import { bytes, chunksOf, DEAF } from "./testing/kit.js";
-import { TornSessions } from "./torn-sessions.js";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import type { KvStore, Restore } from "./kv-store.ts";
+import { SNAPSHOT_CHUNK_BYTES } from "./limits.ts";
+import { NO_SESSION, sessionId } from "./model.ts";
+import { BatchBuilder } from "./operations/batch.ts";
+import { type Command, encodeCommand } from "./operations/command.ts";
+import { SNAPSHOT_MAGIC, SnapshotFailure, SnapshotTorn } from "./snapshot/snapshot-format.ts";
+import { Store } from "./store.ts";
+import { bytes, chunksOf, DEAF } from "./testing/kit.ts";
+import { TornSessions } from "./torn-sessions.ts";
 
 function batch(session: number, seq: number, firstUnacked: number, command: Command): Uint8Array {
   const builder = new BatchBuilder();

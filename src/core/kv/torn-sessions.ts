@@ -3,11 +3,11 @@
  * was last used above the snapshot's slot. Everything else in the file is right, but the state hash cannot show that.
  * A torn session must never be used as it is. It takes the writes of those slots for done, so a replay of the log would skip them.
  */
-import { SESSION_OUTSTANDING_MAX } from "./limits.js";
-import { BatchCursor } from "./operations/batch.js";
-import type { ReplySink } from "./operations/reply.js";
-import { REPLY_STATE, Session } from "./sessions/session.js";
-import { SnapshotFailure } from "./snapshot/snapshot-format.js";
+import { SESSION_OUTSTANDING_MAX } from "./limits.ts";
+import { BatchCursor } from "./operations/batch.ts";
+import type { ReplySink } from "./operations/reply.ts";
+import { REPLY_STATE, Session } from "./sessions/session.ts";
+import { SnapshotFailure } from "./snapshot/snapshot-format.ts";
 
 /** Gives the session that a restore takes in place of a torn one. `slot` is the snapshot's. */
 export type Mend = (torn: Session, slot: number) => Session;

@@ -1,7 +1,7 @@
 /** When `Congestion` calls an overload lasting, and the speed that it gives. The test plays the pacer. */
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { Congestion, LASTING } from "./congestion.js";
+import { Congestion, LASTING } from "./congestion.ts";
 
 const SECOND = 1_000_000;
 const RECEIPT_EVERY = 50_000;

@@ -2,8 +2,8 @@
  * Decides whether a link is full, and measures its speed then (PROTOCOL §1.11). A link is full while data waits for its window. Only an
  * overload that lasts has a speed, so a burst or a dip never leads to a refusal, a warning or a handover.
  */
-import { MICROS_A_SECOND } from "../../base/time.js";
-import type { Micros } from "../../paxos/terms/ids.js";
+import { MICROS_A_SECOND } from "../../base/time.ts";
+import type { Micros } from "../../paxos/terms/ids.ts";
 
 /** An overload lasts once the link has been full for this long. Most clients wait 5 s, so few writes have expired by then. */
 export const LASTING: Micros = 3 * MICROS_A_SECOND;

@@ -1,6 +1,6 @@
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { LinkWindow } from "./link-window.js";
+import { LinkWindow } from "./link-window.ts";
 
 const STEP = 1000;
 

@@ -2,8 +2,8 @@
  * How many bytes may be under way on one stream (PROTOCOL §1.11). The window holds what the link carries in a round trip and a short
  * queue: enough to keep it full, and so little that a Ping never waits long. The peer's receipts measure both, and wait for no disk.
  */
-import { lastOf } from "../../base/arrays.js";
-import type { Micros } from "../../paxos/terms/ids.js";
+import { lastOf } from "../../base/arrays.ts";
+import type { Micros } from "../../paxos/terms/ids.ts";
 
 const KIB = 1024;
 export const WINDOW_BYTES_FIRST = 64 * KIB;

@@ -1,13 +1,13 @@
 /** Tests what the pacer writes to a stream. The test plays the stream and the peer. sim/network/full-links.slow.test.ts has whole clusters. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { hashOfWords } from "../../base/hash64.js";
-import { encodeEnvelope } from "../../paxos/codec/message-codec.js";
-import { commandsBatch } from "../../paxos/terms/batch.js";
-import { clusterId, replicaId, slot } from "../../paxos/terms/ids.js";
-import type { Header, Message } from "../../paxos/terms/message.js";
-import { WINDOW_BYTES_FIRST } from "./link-window.js";
-import { Pacer, PIECE_BYTES_MAX } from "./pacer.js";
+import { hashOfWords } from "../../base/hash64.ts";
+import { encodeEnvelope } from "../../paxos/codec/message-codec.ts";
+import { commandsBatch } from "../../paxos/terms/batch.ts";
+import { clusterId, replicaId, slot } from "../../paxos/terms/ids.ts";
+import type { Header, Message } from "../../paxos/terms/message.ts";
+import { WINDOW_BYTES_FIRST } from "./link-window.ts";
+import { Pacer, PIECE_BYTES_MAX } from "./pacer.ts";
 
 const MIB = 1024 * 1024;
 const HEADER: Header = { clusterId: clusterId(1n), lineage: { number: 1, random: 2n }, from: replicaId(2), epoch: 0 };

@@ -3,14 +3,14 @@
  * in pieces. Messages without data pass it, so a full link does not look like silence. A resend is dropped until a receipt shows that
  * its first copy has arrived.
  */
-import { present } from "../../base/assert.js";
-import { payloadBytes } from "../../paxos/codec/message-codec.js";
-import type { Micros } from "../../paxos/terms/ids.js";
-import type { Header, Message } from "../../paxos/terms/message.js";
-import type { Clock } from "../ports/clock.js";
-import type { LinkFlow } from "../ports/peer-network.js";
-import { Congestion } from "./congestion.js";
-import { LinkWindow } from "./link-window.js";
+import { present } from "../../base/assert.ts";
+import { payloadBytes } from "../../paxos/codec/message-codec.ts";
+import type { Micros } from "../../paxos/terms/ids.ts";
+import type { Header, Message } from "../../paxos/terms/message.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { LinkFlow } from "../ports/peer-network.ts";
+import { Congestion } from "./congestion.ts";
+import { LinkWindow } from "./link-window.ts";
 
 /** A larger message always leaves in pieces, because a frame has a limit. */
 const WHOLE_BYTES_MAX = 4 * 1024 * 1024;

@@ -1,11 +1,11 @@
 /** Dialling, redialling and the difference between gone and unreachable, with connections played by the test. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { TestClock } from "../../../sim/testing/test-clock.js";
-import { present } from "../../base/assert.js";
-import { EMPTY_BYTES } from "../../base/bytes.js";
-import { address } from "../../paxos/terms/ids.js";
-import type { StreamEvents } from "../ports/peer-transport.js";
+import { TestClock } from "../../../sim/testing/test-clock.ts";
+import { present } from "../../base/assert.ts";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { address } from "../../paxos/terms/ids.ts";
+import type { StreamEvents } from "../ports/peer-transport.ts";
 import {
   CALM_CHECKS,
   PEER_QUEUE_BYTES_MAX,
@@ -14,8 +14,8 @@ import {
   SILENCE_CHECKS,
   SILENCE_MS_MIN,
   SUSPECTS_SILENT,
-} from "./peer-link.js";
-import { LOOKUP_AGAIN_MS } from "./peer-name.js";
+} from "./peer-link.ts";
+import { LOOKUP_AGAIN_MS } from "./peer-name.ts";
 
 function harness(suspectMs = 600, peer = "[::1]:9001") {
   const timeouts: number[] = [];

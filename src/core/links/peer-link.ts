@@ -10,12 +10,12 @@
  *
  * Slow is not dead: each timeout makes the next one longer, and they shrink again while the peer is heard.
  */
-import type { Header, Message } from "../../paxos/terms/message.js";
-import type { Clock, TimerHandle } from "../ports/clock.js";
-import type { LinkFlow } from "../ports/peer-network.js";
-import type { OutboundStream, PeerFrame, PeerTransport, StreamEnd } from "../ports/peer-transport.js";
-import { Pacer } from "./pacer.js";
-import { PeerName, type PeerNameOptions } from "./peer-name.js";
+import type { Header, Message } from "../../paxos/terms/message.ts";
+import type { Clock, TimerHandle } from "../ports/clock.ts";
+import type { LinkFlow } from "../ports/peer-network.ts";
+import type { OutboundStream, PeerFrame, PeerTransport, StreamEnd } from "../ports/peer-transport.ts";
+import { Pacer } from "./pacer.ts";
+import { PeerName, type PeerNameOptions } from "./peer-name.ts";
 
 /** The wait before a redial doubles from the first value to the last. It starts short, so a restarted peer is found at once. */
 export const REDIAL_MS_FIRST = 20;

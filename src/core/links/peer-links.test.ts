@@ -1,15 +1,15 @@
 /** Tests which streams of peers the network accepts, greets and refuses. The test plays the connections and streams. */
 import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { TestClock } from "../../../sim/testing/test-clock.js";
-import { present } from "../../base/assert.js";
-import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
-import { encodeEnvelope } from "../../paxos/codec/message-codec.js";
-import { address, clusterId, diskId, replicaId, slot } from "../../paxos/terms/ids.js";
-import { EMPTY_BEGINNING, type Header, type Message, PEER_VERSION } from "../../paxos/terms/message.js";
-import type { StreamEvents } from "../ports/peer-transport.js";
-import { DEAF_CHECKS, SILENCE_CHECKS, SILENCE_MS_MIN } from "./peer-link.js";
-import { type Call, PeerLinks } from "./peer-links.js";
+import { TestClock } from "../../../sim/testing/test-clock.ts";
+import { present } from "../../base/assert.ts";
+import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.ts";
+import { encodeEnvelope } from "../../paxos/codec/message-codec.ts";
+import { address, clusterId, diskId, replicaId, slot } from "../../paxos/terms/ids.ts";
+import { EMPTY_BEGINNING, type Header, type Message, PEER_VERSION } from "../../paxos/terms/message.ts";
+import type { StreamEvents } from "../ports/peer-transport.ts";
+import { DEAF_CHECKS, SILENCE_CHECKS, SILENCE_MS_MIN } from "./peer-link.ts";
+import { type Call, PeerLinks } from "./peer-links.ts";
 
 const PEER = address("127.0.0.1:9001");
 const HEADER: Header = { clusterId: clusterId(1n), lineage: { number: 1, random: 2n }, from: replicaId(2), epoch: 0 };

@@ -3,16 +3,16 @@
  * peers is encoded once. It must never repeat or judge a message.
  */
 
-import { isSameAddress } from "../../base/address.js";
-import type { Budget, Budgets } from "../../base/budgets.js";
-import { MalformedBytes } from "../../base/bytes.js";
-import type { Build } from "../../base/levels.js";
-import { decodeEnvelope } from "../../paxos/codec/message-codec.js";
-import { type Address, type ClusterId, NO_CLUSTER } from "../../paxos/terms/ids.js";
-import type { Header, Hello, Message } from "../../paxos/terms/message.js";
-import type { LinkFlow, PeerEvents, PeerNetwork } from "../ports/peer-network.js";
-import type { PeerFrame, Refusal } from "../ports/peer-transport.js";
-import { PeerLink, type PeerLinkOptions } from "./peer-link.js";
+import { isSameAddress } from "../../base/address.ts";
+import type { Budget, Budgets } from "../../base/budgets.ts";
+import { MalformedBytes } from "../../base/bytes.ts";
+import type { Build } from "../../base/levels.ts";
+import { decodeEnvelope } from "../../paxos/codec/message-codec.ts";
+import { type Address, type ClusterId, NO_CLUSTER } from "../../paxos/terms/ids.ts";
+import type { Header, Hello, Message } from "../../paxos/terms/message.ts";
+import type { LinkFlow, PeerEvents, PeerNetwork } from "../ports/peer-network.ts";
+import type { PeerFrame, Refusal } from "../ports/peer-transport.ts";
+import { PeerLink, type PeerLinkOptions } from "./peer-link.ts";
 
 /** How long `stop` lets queued messages leave. */
 export const FLUSH_MS = 50;

@@ -1,10 +1,10 @@
 /** The IP addresses of a peer's host. The last ones that were found stay in use while DNS does not answer. */
 
-import { splitAddress } from "../../base/address.js";
-import { isError } from "../../base/errors.js";
-import type { Address } from "../../paxos/terms/ids.js";
-import type { Clock, TimerHandle } from "../ports/clock.js";
-import type { PeerTransport } from "../ports/peer-transport.js";
+import { splitAddress } from "../../base/address.ts";
+import { isError } from "../../base/errors.ts";
+import type { Address } from "../../paxos/terms/ids.ts";
+import type { Clock, TimerHandle } from "../ports/clock.ts";
+import type { PeerTransport } from "../ports/peer-transport.ts";
 
 /** The wait between two lookups. */
 export const LOOKUP_AGAIN_MS = 500;

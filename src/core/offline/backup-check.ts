@@ -1,14 +1,14 @@
 /** Loads a backup that was just saved. Checksums only show that the file is what the server sent, not that it can be restored. */
-import { formatBytes } from "../../base/quantities.js";
-import { SnapshotFailure, SnapshotNewer } from "../kv/snapshot/snapshot-format.js";
-import { storeBytesOf } from "../kv/snapshot/snapshot-restore.js";
-import type { FileSystem } from "../ports/file.js";
-import { pageBytesFor } from "../server/terms/memory.js";
-import { chunksOf } from "../storage/snapshots/snapshot-file.js";
-import { StorageFailure } from "../storage/storage-failure.js";
-import { aboutBackup, openBackup } from "./backup-file.js";
-import type { Saved } from "./backup-stream.js";
-import type { OpenOptions } from "./etcd-snapshot.js";
+import { formatBytes } from "../../base/quantities.ts";
+import { SnapshotFailure, SnapshotNewer } from "../kv/snapshot/snapshot-format.ts";
+import { storeBytesOf } from "../kv/snapshot/snapshot-restore.ts";
+import type { FileSystem } from "../ports/file.ts";
+import { pageBytesFor } from "../server/terms/memory.ts";
+import { chunksOf } from "../storage/snapshots/snapshot-file.ts";
+import { StorageFailure } from "../storage/storage-failure.ts";
+import { aboutBackup, openBackup } from "./backup-file.ts";
+import type { Saved } from "./backup-stream.ts";
+import type { OpenOptions } from "./etcd-snapshot.ts";
 
 /** How far a file was checked: only by its checksums, also by loading it, or also by its state hash. A warning says why not further. */
 export type Checked = {

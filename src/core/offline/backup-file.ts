@@ -3,29 +3,29 @@
  * the start of a new cluster. So is a snapshot of etcd.
  */
 
-import { MalformedBytes } from "../../base/bytes.js";
-import { codeOf, isError } from "../../base/errors.js";
-import type { Hash64 } from "../../base/hash64.js";
-import { LEVEL_MAX } from "../../base/levels.js";
-import { atLevel, type Configuration, genesisConfiguration } from "../../paxos/terms/configuration.js";
-import { type Address, type ClusterId, clusterId, replicaId, SLOT_ZERO, slot } from "../../paxos/terms/ids.js";
-import type { SnapshotMeta } from "../../paxos/terms/message.js";
-import { isBolt } from "../etcd-file/bolt-reader.js";
-import type { Marks } from "../etcd-file/import.js";
-import { EtcdFileRefused } from "../etcd-file/records.js";
-import type { KvStore } from "../kv/kv-store.js";
-import { SnapshotFailure } from "../kv/snapshot/snapshot-format.js";
-import { TornSessions } from "../kv/torn-sessions.js";
-import type { File, FileSystem } from "../ports/file.js";
-import { type RevisionSkip, revisionSkip } from "../server/start/revision-skip.js";
-import { createDirectory, type NewDisk, refuseOccupied } from "../storage/directory/new-directory.js";
-import { chunksOf, isMarked, readContent } from "../storage/snapshots/snapshot-file.js";
-import { failureOf, isForbidden, StorageFailure } from "../storage/storage-failure.js";
-import { type OpenOptions, openEtcdSnapshot } from "./etcd-snapshot.js";
-import { firstEntries } from "./first-entries.js";
-import { copySnapshot, draw64, type Tools } from "./forced-recovery.js";
-import { recordsOfNewLife } from "./new-life.js";
-import { chunksOfStore, stateOf, TORN } from "./state.js";
+import { MalformedBytes } from "../../base/bytes.ts";
+import { codeOf, isError } from "../../base/errors.ts";
+import type { Hash64 } from "../../base/hash64.ts";
+import { LEVEL_MAX } from "../../base/levels.ts";
+import { atLevel, type Configuration, genesisConfiguration } from "../../paxos/terms/configuration.ts";
+import { type Address, type ClusterId, clusterId, replicaId, SLOT_ZERO, slot } from "../../paxos/terms/ids.ts";
+import type { SnapshotMeta } from "../../paxos/terms/message.ts";
+import { isBolt } from "../etcd-file/bolt-reader.ts";
+import type { Marks } from "../etcd-file/import.ts";
+import { EtcdFileRefused } from "../etcd-file/records.ts";
+import type { KvStore } from "../kv/kv-store.ts";
+import { SnapshotFailure } from "../kv/snapshot/snapshot-format.ts";
+import { TornSessions } from "../kv/torn-sessions.ts";
+import type { File, FileSystem } from "../ports/file.ts";
+import { type RevisionSkip, revisionSkip } from "../server/start/revision-skip.ts";
+import { createDirectory, type NewDisk, refuseOccupied } from "../storage/directory/new-directory.ts";
+import { chunksOf, isMarked, readContent } from "../storage/snapshots/snapshot-file.ts";
+import { failureOf, isForbidden, StorageFailure } from "../storage/storage-failure.ts";
+import { type OpenOptions, openEtcdSnapshot } from "./etcd-snapshot.ts";
+import { firstEntries } from "./first-entries.ts";
+import { copySnapshot, draw64, type Tools } from "./forced-recovery.ts";
+import { recordsOfNewLife } from "./new-life.ts";
+import { chunksOfStore, stateOf, TORN } from "./state.ts";
 
 export type OpenedBackup = Marks & {
   readonly kind: "synod" | "etcd";

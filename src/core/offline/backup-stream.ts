@@ -1,6 +1,6 @@
 /** Writes the backup file that a server sends. Its end follows only a whole backup, so no reader takes a broken one. */
-import { equalBytes } from "../../base/bytes.js";
-import { sha256 } from "../../base/native.js";
+import { equalBytes } from "../../base/bytes.ts";
+import { sha256 } from "../../base/native.ts";
 
 /** The parts of a backup, as a server sends them. One that this build does not know has no case. */
 export type BackupPart = {

@@ -2,17 +2,17 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
-import { TestClock } from "../../../sim/testing/test-clock.js";
-import { TestDisk } from "../../../sim/testing/test-disk.js";
-import { concatBytes } from "../../base/bytes.js";
-import { address } from "../../paxos/terms/ids.js";
-import { writeStamp } from "../etcd-file/records.js";
-import { fileOf } from "../etcd-file/testing/files.js";
-import { Store } from "../kv/store.js";
-import { put } from "../kv/testing/kit.js";
-import { SMALL_SEGMENT, seededRandom } from "../storage/testing/storage-world.js";
-import { restoreBackup } from "./backup-file.js";
-import type { OpenOptions } from "./etcd-snapshot.js";
+import { TestClock } from "../../../sim/testing/test-clock.ts";
+import { TestDisk } from "../../../sim/testing/test-disk.ts";
+import { concatBytes } from "../../base/bytes.ts";
+import { address } from "../../paxos/terms/ids.ts";
+import { writeStamp } from "../etcd-file/records.ts";
+import { fileOf } from "../etcd-file/testing/files.ts";
+import { Store } from "../kv/store.ts";
+import { put } from "../kv/testing/kit.ts";
+import { SMALL_SEGMENT, seededRandom } from "../storage/testing/storage-world.ts";
+import { restoreBackup } from "./backup-file.ts";
+import type { OpenOptions } from "./etcd-snapshot.ts";
 
 const source = Store.empty();
 put(source, "city", "Paris");

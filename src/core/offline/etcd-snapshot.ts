@@ -1,13 +1,13 @@
 /** Opens a snapshot of etcd, which is its database and then the SHA-256 of that, or the database of a stopped etcd. */
-import { equalBytes, MalformedBytes } from "../../base/bytes.js";
-import { sha256 } from "../../base/native.js";
-import { formatBytes } from "../../base/quantities.js";
-import { BoltReader, isBolt } from "../etcd-file/bolt-reader.js";
-import { type Findings, type Imported, type ImportOptions, importStore, storageVersionOf, surveyStore } from "../etcd-file/import.js";
-import { statusHashOf } from "../etcd-file/status-hash.js";
-import { QUOTA_BYTES_DEFAULT } from "../kv/limits.js";
-import type { File, FileSystem } from "../ports/file.js";
-import { dataBytesWithin, pageBytesFor, storeBytesWithin } from "../server/terms/memory.js";
+import { equalBytes, MalformedBytes } from "../../base/bytes.ts";
+import { sha256 } from "../../base/native.ts";
+import { formatBytes } from "../../base/quantities.ts";
+import { BoltReader, isBolt } from "../etcd-file/bolt-reader.ts";
+import { type Findings, type Imported, type ImportOptions, importStore, storageVersionOf, surveyStore } from "../etcd-file/import.ts";
+import { statusHashOf } from "../etcd-file/status-hash.ts";
+import { QUOTA_BYTES_DEFAULT } from "../kv/limits.ts";
+import type { File, FileSystem } from "../ports/file.ts";
+import { dataBytesWithin, pageBytesFor, storeBytesWithin } from "../server/terms/memory.ts";
 
 /** A database is a multiple of this, so the rest of a file's size tells whether it has a checksum. */
 const SECTOR_BYTES = 512;

@@ -1,11 +1,11 @@
 /** The log entries that follow the old state after a restore or a recovery. */
-import { type Batch, commandsBatch, NOOP_BATCH } from "../../paxos/terms/batch.js";
-import { SERVER } from "../kv/auth/model.js";
-import type { KvStore } from "../kv/kv-store.js";
-import { NO_SESSION } from "../kv/model.js";
-import { BatchBuilder } from "../kv/operations/batch.js";
-import { type Command, encodeSigned } from "../kv/operations/command.js";
-import { skipRevisions } from "../server/start/revision-skip.js";
+import { type Batch, commandsBatch, NOOP_BATCH } from "../../paxos/terms/batch.ts";
+import { SERVER } from "../kv/auth/model.ts";
+import type { KvStore } from "../kv/kv-store.ts";
+import { NO_SESSION } from "../kv/model.ts";
+import { BatchBuilder } from "../kv/operations/batch.ts";
+import { type Command, encodeSigned } from "../kv/operations/command.ts";
+import { skipRevisions } from "../server/start/revision-skip.ts";
 
 /** They move the revision forward `by` so much, end all tokens and lift the fence. There is always at least one. */
 export function firstEntries(store: KvStore, by: number): readonly Batch[] {

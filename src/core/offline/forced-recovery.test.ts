@@ -4,22 +4,22 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TestClock } from "../../../sim/testing/test-clock.js";
-import { TestDisk } from "../../../sim/testing/test-disk.js";
-import { SLOW } from "../../base/testing/run-settings.js";
-import { ballot } from "../../paxos/terms/ballot.js";
-import { commandsBatch } from "../../paxos/terms/batch.js";
-import { genesisConfiguration, MEMBERS_MAX } from "../../paxos/terms/configuration.js";
-import { address, diskId, replicaId, slot } from "../../paxos/terms/ids.js";
-import type { WalRecord } from "../../paxos/terms/record.js";
-import { BatchCursor } from "../kv/operations/batch.js";
-import { decodeCommand } from "../kv/operations/command.js";
-import { Store } from "../kv/store.js";
-import { chunksOf } from "../kv/testing/kit.js";
-import { applyEntries, levelsOf } from "../server/start/replay.js";
-import { REVISIONS_SKIPPED, skipRevisions } from "../server/start/revision-skip.js";
-import { openStorage } from "../storage/storage.js";
-import type { StorageFailure } from "../storage/storage-failure.js";
+import { TestClock } from "../../../sim/testing/test-clock.ts";
+import { TestDisk } from "../../../sim/testing/test-disk.ts";
+import { SLOW } from "../../base/testing/run-settings.ts";
+import { ballot } from "../../paxos/terms/ballot.ts";
+import { commandsBatch } from "../../paxos/terms/batch.ts";
+import { genesisConfiguration, MEMBERS_MAX } from "../../paxos/terms/configuration.ts";
+import { address, diskId, replicaId, slot } from "../../paxos/terms/ids.ts";
+import type { WalRecord } from "../../paxos/terms/record.ts";
+import { BatchCursor } from "../kv/operations/batch.ts";
+import { decodeCommand } from "../kv/operations/command.ts";
+import { Store } from "../kv/store.ts";
+import { chunksOf } from "../kv/testing/kit.ts";
+import { applyEntries, levelsOf } from "../server/start/replay.ts";
+import { REVISIONS_SKIPPED, skipRevisions } from "../server/start/revision-skip.ts";
+import { openStorage } from "../storage/storage.ts";
+import type { StorageFailure } from "../storage/storage-failure.ts";
 import {
   accept,
   CONFIGURATION,
@@ -29,9 +29,9 @@ import {
   SMALL_SEGMENT,
   seededRandom,
   snapshotBase,
-} from "../storage/testing/storage-world.js";
-import { prepareRecovery, type RecoveryOptions } from "./forced-recovery.js";
-import { recoveryReport } from "./recovery-report.js";
+} from "../storage/testing/storage-world.ts";
+import { prepareRecovery, type RecoveryOptions } from "./forced-recovery.ts";
+import { recoveryReport } from "./recovery-report.ts";
 
 const SNAPSHOT_AT = 4;
 const BYTES = 3000;

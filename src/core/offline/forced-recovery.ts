@@ -3,31 +3,31 @@
  * expected result, and makes one new directory of them. It must never write to what it reads, and write nothing before it is confirmed.
  */
 
-import { chainHash, ZERO_HASH } from "../../base/hash64.js";
-import { LEVEL_MIN } from "../../base/levels.js";
-import { hasSkippedSnapshot } from "../../paxos/safety/log.js";
-import { type Batch, configurationBatch, NOOP_BATCH } from "../../paxos/terms/batch.js";
-import { MEMBERS_MAX } from "../../paxos/terms/configuration.js";
-import { type Address, type ClusterId, type Lineage, type ReplicaId, SLOT_ZERO, slot } from "../../paxos/terms/ids.js";
-import type { SnapshotMeta } from "../../paxos/terms/message.js";
-import { heldValue } from "../../paxos/terms/record.js";
-import type { KvStore } from "../kv/kv-store.js";
-import { SnapshotFailure } from "../kv/snapshot/snapshot-format.js";
-import { Store } from "../kv/store.js";
-import { TornSessions } from "../kv/torn-sessions.js";
-import type { Clock } from "../ports/clock.js";
-import type { FileSystem } from "../ports/file.js";
-import type { Random } from "../ports/random.js";
-import type { SnapshotBase } from "../ports/snapshot-store.js";
-import { takeOrigin } from "../server/lifecycle/origin.js";
-import { applyEntries, levelsOf } from "../server/start/replay.js";
-import { type RevisionSkip, revisionSkip } from "../server/start/revision-skip.js";
-import { createDirectory, type NewDisk, refuseOccupied } from "../storage/directory/new-directory.js";
-import { type ReadDirectory, readDirectory } from "../storage/directory/read-directory.js";
-import { firstEntries } from "./first-entries.js";
-import { type Merged, mergeSurvivors } from "./merge.js";
-import { onlyVoter, recordsOfNewLife } from "./new-life.js";
-import { chunksOfStore, stateOf, stopsServers, TORN } from "./state.js";
+import { chainHash, ZERO_HASH } from "../../base/hash64.ts";
+import { LEVEL_MIN } from "../../base/levels.ts";
+import { hasSkippedSnapshot } from "../../paxos/safety/log.ts";
+import { type Batch, configurationBatch, NOOP_BATCH } from "../../paxos/terms/batch.ts";
+import { MEMBERS_MAX } from "../../paxos/terms/configuration.ts";
+import { type Address, type ClusterId, type Lineage, type ReplicaId, SLOT_ZERO, slot } from "../../paxos/terms/ids.ts";
+import type { SnapshotMeta } from "../../paxos/terms/message.ts";
+import { heldValue } from "../../paxos/terms/record.ts";
+import type { KvStore } from "../kv/kv-store.ts";
+import { SnapshotFailure } from "../kv/snapshot/snapshot-format.ts";
+import { Store } from "../kv/store.ts";
+import { TornSessions } from "../kv/torn-sessions.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { FileSystem } from "../ports/file.ts";
+import type { Random } from "../ports/random.ts";
+import type { SnapshotBase } from "../ports/snapshot-store.ts";
+import { takeOrigin } from "../server/lifecycle/origin.ts";
+import { applyEntries, levelsOf } from "../server/start/replay.ts";
+import { type RevisionSkip, revisionSkip } from "../server/start/revision-skip.ts";
+import { createDirectory, type NewDisk, refuseOccupied } from "../storage/directory/new-directory.ts";
+import { type ReadDirectory, readDirectory } from "../storage/directory/read-directory.ts";
+import { firstEntries } from "./first-entries.ts";
+import { type Merged, mergeSurvivors } from "./merge.ts";
+import { onlyVoter, recordsOfNewLife } from "./new-life.ts";
+import { chunksOfStore, stateOf, stopsServers, TORN } from "./state.ts";
 
 /** The ports needed to create a data directory. */
 export type Tools = { readonly fileSystem: FileSystem; readonly clock: Clock; readonly random: Random; readonly segmentBytes?: number };

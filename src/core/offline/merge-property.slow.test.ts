@@ -5,20 +5,20 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Cluster } from "../../../sim/cluster/cluster.js";
-import { Nemesis } from "../../../sim/cluster/nemesis.js";
-import { Engine, MICROS_A_MILLI } from "../../../sim/engine/engine.js";
-import { Tally } from "../../../sim/engine/tally.js";
-import { nameServer } from "../../../sim/narrate/words.js";
-import { drawScenario } from "../../../sim/scenario/draw.js";
-import { drain } from "../../../sim/testing/drain.js";
-import { Clients } from "../../../sim/workload/clients.js";
-import { chainHash, type Hash64, ZERO_HASH } from "../../base/hash64.js";
-import { seedPrng } from "../../base/prng.js";
-import { compareBallots } from "../../paxos/terms/ballot.js";
-import { durableDecided } from "../../paxos/terms/record.js";
-import { type History, lastDecided } from "../../paxos/testing/invariants/cluster.js";
-import { type Merged, mergeSurvivors, type Survivor } from "./merge.js";
+import { Cluster } from "../../../sim/cluster/cluster.ts";
+import { Nemesis } from "../../../sim/cluster/nemesis.ts";
+import { Engine, MICROS_A_MILLI } from "../../../sim/engine/engine.ts";
+import { Tally } from "../../../sim/engine/tally.ts";
+import { nameServer } from "../../../sim/narrate/words.ts";
+import { drawScenario } from "../../../sim/scenario/draw.ts";
+import { drain } from "../../../sim/testing/drain.ts";
+import { Clients } from "../../../sim/workload/clients.ts";
+import { chainHash, type Hash64, ZERO_HASH } from "../../base/hash64.ts";
+import { seedPrng } from "../../base/prng.ts";
+import { compareBallots } from "../../paxos/terms/ballot.ts";
+import { durableDecided } from "../../paxos/terms/record.ts";
+import { type History, lastDecided } from "../../paxos/testing/invariants/cluster.ts";
+import { type Merged, mergeSurvivors, type Survivor } from "./merge.ts";
 
 const SEEDS = 40;
 const EVERY_MICROS = 200_000;

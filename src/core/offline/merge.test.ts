@@ -4,17 +4,17 @@
  */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { chainHash, hashBytes, ZERO_HASH } from "../../base/hash64.js";
-import { utf8Decode, utf8Encode } from "../../base/utf8.js";
-import { applyChange } from "../../paxos/membership/change.js";
-import { ballot, formatBallot } from "../../paxos/terms/ballot.js";
-import { type Batch, commandsBatch, configurationBatch, NOOP_BATCH } from "../../paxos/terms/batch.js";
-import { type Configuration, genesisConfiguration, isVoter } from "../../paxos/terms/configuration.js";
-import { address, clusterId, diskId, type Lineage, replicaId, slot } from "../../paxos/terms/ids.js";
-import { kinshipOf, kinshipText } from "../../paxos/terms/kinship.js";
-import { applyRecord, durableDecided, emptyDurable, type WalRecord } from "../../paxos/terms/record.js";
-import { type MergeResult, mergeSurvivors, type Survivor } from "./merge.js";
-import { onlyVoter, recordsOfNewLife } from "./new-life.js";
+import { chainHash, hashBytes, ZERO_HASH } from "../../base/hash64.ts";
+import { utf8Decode, utf8Encode } from "../../base/utf8.ts";
+import { applyChange } from "../../paxos/membership/change.ts";
+import { ballot, formatBallot } from "../../paxos/terms/ballot.ts";
+import { type Batch, commandsBatch, configurationBatch, NOOP_BATCH } from "../../paxos/terms/batch.ts";
+import { type Configuration, genesisConfiguration, isVoter } from "../../paxos/terms/configuration.ts";
+import { address, clusterId, diskId, type Lineage, replicaId, slot } from "../../paxos/terms/ids.ts";
+import { kinshipOf, kinshipText } from "../../paxos/terms/kinship.ts";
+import { applyRecord, durableDecided, emptyDurable, type WalRecord } from "../../paxos/terms/record.ts";
+import { type MergeResult, mergeSurvivors, type Survivor } from "./merge.ts";
+import { onlyVoter, recordsOfNewLife } from "./new-life.ts";
 
 const diskOf = (digit: number | string) => diskId(`${digit}`.padStart(32, "0"));
 const GENESIS = genesisConfiguration([1, 2, 3, 4, 5].map((i) => ({ address: address(`s${i}:1`), diskId: diskOf(i) })));

@@ -3,16 +3,16 @@
  * ballot, up to the first slot of which nobody holds anything. Pure; it reads, decides, and tells what it could not know. It must never mix
  * clusters or lineages, and never choose between two values that are both said to be decided.
  */
-import { present } from "../../base/assert.js";
-import { chainHash, type Hash64 } from "../../base/hash64.js";
-import { hasSkippedSnapshot, needsSnapshot } from "../../paxos/safety/log.js";
-import { BALLOT_ZERO, type Ballot, compareBallots, equalBallots } from "../../paxos/terms/ballot.js";
-import type { Batch } from "../../paxos/terms/batch.js";
-import { type Configuration, isQuorum, type RosterEntry } from "../../paxos/terms/configuration.js";
-import { formatClusterId, type ReplicaId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../../paxos/terms/ids.js";
-import { kinshipOf } from "../../paxos/terms/kinship.js";
-import type { SnapshotMeta } from "../../paxos/terms/message.js";
-import { type Durable, durableDecided } from "../../paxos/terms/record.js";
+import { present } from "../../base/assert.ts";
+import { chainHash, type Hash64 } from "../../base/hash64.ts";
+import { hasSkippedSnapshot, needsSnapshot } from "../../paxos/safety/log.ts";
+import { BALLOT_ZERO, type Ballot, compareBallots, equalBallots } from "../../paxos/terms/ballot.ts";
+import type { Batch } from "../../paxos/terms/batch.ts";
+import { type Configuration, isQuorum, type RosterEntry } from "../../paxos/terms/configuration.ts";
+import { formatClusterId, type ReplicaId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../../paxos/terms/ids.ts";
+import { kinshipOf } from "../../paxos/terms/kinship.ts";
+import type { SnapshotMeta } from "../../paxos/terms/message.ts";
+import { type Durable, durableDecided } from "../../paxos/terms/record.ts";
 
 /** A disk that is left, and how to name it: the path of its directory. Only a damaged one has `decidedLast`, as in `ReadDirectory`. */
 export type Survivor = { readonly name: string; readonly durable: Durable; readonly decidedLast?: Slot | undefined };

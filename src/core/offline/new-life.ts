@@ -3,10 +3,10 @@
  * unused ReplicaId, and has promised above every round seen, so that no earlier ballot can be mistaken for its own. Forged rounds are
  * ignored, since none might be left above them; the new lineage already keeps old messages out. Pure: the caller supplies the randomness.
  */
-import { assert } from "../../base/assert.js";
-import { ballot, ROUND_ELECTED_MAX } from "../../paxos/terms/ballot.js";
-import type { Batch } from "../../paxos/terms/batch.js";
-import { type Configuration, isVoter } from "../../paxos/terms/configuration.js";
+import { assert } from "../../base/assert.ts";
+import { ballot, ROUND_ELECTED_MAX } from "../../paxos/terms/ballot.ts";
+import type { Batch } from "../../paxos/terms/batch.ts";
+import { type Configuration, isVoter } from "../../paxos/terms/configuration.ts";
 import {
   type Address,
   type ClusterId,
@@ -17,9 +17,9 @@ import {
   SLOT_ZERO,
   type Slot,
   slotAfter,
-} from "../../paxos/terms/ids.js";
-import type { SnapshotMeta } from "../../paxos/terms/message.js";
-import type { WalRecord } from "../../paxos/terms/record.js";
+} from "../../paxos/terms/ids.ts";
+import type { SnapshotMeta } from "../../paxos/terms/message.ts";
+import type { WalRecord } from "../../paxos/terms/record.ts";
 
 export type NewLife = {
   readonly clusterId: ClusterId;

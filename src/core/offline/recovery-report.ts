@@ -1,8 +1,8 @@
 /** The report that tells the operator what a forced recovery keeps and may lose. It must say nothing that it does not know. */
 
-import { formatClusterId } from "../../paxos/terms/ids.js";
-import type { Recovery } from "./forced-recovery.js";
-import type { Merged } from "./merge.js";
+import { formatClusterId } from "../../paxos/terms/ids.ts";
+import type { Recovery } from "./forced-recovery.ts";
+import type { Merged } from "./merge.ts";
 
 /** The lines, without ends. */
 export function recoveryReport(

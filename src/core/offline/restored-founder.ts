@@ -2,23 +2,23 @@
  * Restores a snapshot as the disk of one founder of a new cluster (PROTOCOL §4.8). The state must depend only on the file and the bump,
  * never on this machine: the founders compare its fingerprint.
  */
-import type { Hash64 } from "../../base/hash64.js";
-import { LEVEL_SERVING } from "../../base/levels.js";
-import { foundersConfiguration, jumpingFingerprint } from "../../paxos/membership/restored.js";
-import type { RosterEntry } from "../../paxos/terms/configuration.js";
-import { type Address, slot } from "../../paxos/terms/ids.js";
-import type { KvStore } from "../kv/kv-store.js";
-import { takeOrigin } from "../server/lifecycle/origin.js";
-import { restoredChain } from "../server/start/founding-jump.js";
-import { applyEntries } from "../server/start/replay.js";
-import { CLOCK_REVISION_MAX, repeatWarning } from "../server/start/revision-skip.js";
-import { createDirectory, refuseOccupied } from "../storage/directory/new-directory.js";
-import { StorageFailure } from "../storage/storage-failure.js";
-import { openToRestore } from "./backup-file.js";
-import type { OpenOptions } from "./etcd-snapshot.js";
-import { firstEntries } from "./first-entries.js";
-import { copySnapshot, type Tools } from "./forced-recovery.js";
-import { chunksOfStore } from "./state.js";
+import type { Hash64 } from "../../base/hash64.ts";
+import { LEVEL_SERVING } from "../../base/levels.ts";
+import { foundersConfiguration, jumpingFingerprint } from "../../paxos/membership/restored.ts";
+import type { RosterEntry } from "../../paxos/terms/configuration.ts";
+import { type Address, slot } from "../../paxos/terms/ids.ts";
+import type { KvStore } from "../kv/kv-store.ts";
+import { takeOrigin } from "../server/lifecycle/origin.ts";
+import { restoredChain } from "../server/start/founding-jump.ts";
+import { applyEntries } from "../server/start/replay.ts";
+import { CLOCK_REVISION_MAX, repeatWarning } from "../server/start/revision-skip.ts";
+import { createDirectory, refuseOccupied } from "../storage/directory/new-directory.ts";
+import { StorageFailure } from "../storage/storage-failure.ts";
+import { openToRestore } from "./backup-file.ts";
+import type { OpenOptions } from "./etcd-snapshot.ts";
+import { firstEntries } from "./first-entries.ts";
+import { copySnapshot, type Tools } from "./forced-recovery.ts";
+import { chunksOfStore } from "./state.ts";
 
 export type FounderOptions = Tools &
   OpenOptions & {

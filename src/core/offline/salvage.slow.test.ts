@@ -4,22 +4,22 @@
  */
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
-import { TestClock } from "../../../sim/testing/test-clock.js";
-import { TestCluster } from "../../../sim/testing/test-cluster.js";
-import { TestDisk } from "../../../sim/testing/test-disk.js";
-import { present } from "../../base/assert.js";
-import { nextInt, type Prng, seedPrng } from "../../base/prng.js";
-import { SEED, sized } from "../../base/testing/run-settings.js";
-import { address, replicaId, slot } from "../../paxos/terms/ids.js";
-import type { WalRecord } from "../../paxos/terms/record.js";
-import type { FileSystem } from "../ports/file.js";
-import type { ServerConfig } from "../server/terms/config.js";
-import { readDirectory } from "../storage/directory/read-directory.js";
-import { BLOCK_BYTES } from "../storage/limits.js";
-import { openStorage } from "../storage/storage.js";
-import { accept, commit, DIRECTORY, IDENTITY, openWorld, seededRandom, worldParts } from "../storage/testing/storage-world.js";
-import { mergeDirectories, prepareRecovery } from "./forced-recovery.js";
-import { recoveryReport } from "./recovery-report.js";
+import { TestClock } from "../../../sim/testing/test-clock.ts";
+import { TestCluster } from "../../../sim/testing/test-cluster.ts";
+import { TestDisk } from "../../../sim/testing/test-disk.ts";
+import { present } from "../../base/assert.ts";
+import { nextInt, type Prng, seedPrng } from "../../base/prng.ts";
+import { SEED, sized } from "../../base/testing/run-settings.ts";
+import { address, replicaId, slot } from "../../paxos/terms/ids.ts";
+import type { WalRecord } from "../../paxos/terms/record.ts";
+import type { FileSystem } from "../ports/file.ts";
+import type { ServerConfig } from "../server/terms/config.ts";
+import { readDirectory } from "../storage/directory/read-directory.ts";
+import { BLOCK_BYTES } from "../storage/limits.ts";
+import { openStorage } from "../storage/storage.ts";
+import { accept, commit, DIRECTORY, IDENTITY, openWorld, seededRandom, worldParts } from "../storage/testing/storage-world.ts";
+import { mergeDirectories, prepareRecovery } from "./forced-recovery.ts";
+import { recoveryReport } from "./recovery-report.ts";
 
 type Files = Map<string, Uint8Array>;
 const WRITES = 90;

@@ -1,21 +1,21 @@
 /** What `synod recover --salvage` keeps and says, on logs of three voters that are made by hand. Seeded damage: salvage.slow.test.ts. */
 import { deepEqual, doesNotMatch, equal, match, rejects } from "node:assert/strict";
 import { test } from "node:test";
-import { TestClock } from "../../../sim/testing/test-clock.js";
-import { TestDisk } from "../../../sim/testing/test-disk.js";
-import { crc32c } from "../../base/crc32c.js";
-import { chainHash, ZERO_HASH } from "../../base/hash64.js";
-import { commandsBatch } from "../../paxos/terms/batch.js";
-import { address, replicaId, slot } from "../../paxos/terms/ids.js";
-import type { SnapshotMeta } from "../../paxos/terms/message.js";
-import type { WalRecord } from "../../paxos/terms/record.js";
-import { Store } from "../kv/store.js";
-import { chunksOf } from "../kv/testing/kit.js";
-import { FORMAT_VERSION } from "../storage/limits.js";
-import type { Storage } from "../storage/storage.js";
-import { accept, CONFIGURATION, commit, DIRECTORY, IDENTITY, openWorld, seededRandom } from "../storage/testing/storage-world.js";
-import { prepareRecovery } from "./forced-recovery.js";
-import { recoveryReport } from "./recovery-report.js";
+import { TestClock } from "../../../sim/testing/test-clock.ts";
+import { TestDisk } from "../../../sim/testing/test-disk.ts";
+import { crc32c } from "../../base/crc32c.ts";
+import { chainHash, ZERO_HASH } from "../../base/hash64.ts";
+import { commandsBatch } from "../../paxos/terms/batch.ts";
+import { address, replicaId, slot } from "../../paxos/terms/ids.ts";
+import type { SnapshotMeta } from "../../paxos/terms/message.ts";
+import type { WalRecord } from "../../paxos/terms/record.ts";
+import { Store } from "../kv/store.ts";
+import { chunksOf } from "../kv/testing/kit.ts";
+import { FORMAT_VERSION } from "../storage/limits.ts";
+import type { Storage } from "../storage/storage.ts";
+import { accept, CONFIGURATION, commit, DIRECTORY, IDENTITY, openWorld, seededRandom } from "../storage/testing/storage-world.ts";
+import { prepareRecovery } from "./forced-recovery.ts";
+import { recoveryReport } from "./recovery-report.ts";
 
 type Files = Map<string, Uint8Array>;
 type Step = readonly WalRecord[] | ((storage: Storage) => Promise<readonly WalRecord[]>);

@@ -1,13 +1,13 @@
 /** The logouts of the console's links, on their way to and from etcd. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { TestDisk } from "../../../sim/testing/test-disk.js";
-import { writeLease } from "../etcd-file/records.js";
-import { boltOf, fileOf, importOf } from "../etcd-file/testing/files.js";
-import { logoutLeaseOf } from "../kv/leases/logout-leases.js";
-import { Store } from "../kv/store.js";
-import { bytes, leasesOf, run } from "../kv/testing/kit.js";
-import { differenceOf, summaryOfFile, summaryOfStore } from "./state-summary.js";
+import { TestDisk } from "../../../sim/testing/test-disk.ts";
+import { writeLease } from "../etcd-file/records.ts";
+import { boltOf, fileOf, importOf } from "../etcd-file/testing/files.ts";
+import { logoutLeaseOf } from "../kv/leases/logout-leases.ts";
+import { Store } from "../kv/store.ts";
+import { bytes, leasesOf, run } from "../kv/testing/kit.ts";
+import { differenceOf, summaryOfFile, summaryOfStore } from "./state-summary.ts";
 
 const [LOGOUT, WITH_KEY] = [logoutLeaseOf(1000), logoutLeaseOf(2000)];
 

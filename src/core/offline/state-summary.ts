@@ -1,17 +1,17 @@
 /** A few hashes by which the state of either store can be compared with its copy. They cover the current keys, and no earlier versions. */
-import { byteString } from "../../base/bytes.js";
-import { hashBytes, hashOfWords, hashWords } from "../../base/hash64.js";
-import { utf8Encode } from "../../base/utf8.js";
-import { BoltReader } from "../etcd-file/bolt-reader.js";
-import { encodeFields } from "../etcd-file/fields.js";
-import { type Load, readDatabase } from "../etcd-file/import.js";
-import { writeRole, writeUser } from "../etcd-file/records.js";
-import type { UserListing } from "../kv/auth/model.js";
-import type { KvStore } from "../kv/kv-store.js";
-import { isLogoutId } from "../kv/leases/logout-leases.js";
-import type { LeaseId, Pair } from "../kv/model.js";
-import type { FileSystem } from "../ports/file.js";
-import { aboutBackup } from "./backup-file.js";
+import { byteString } from "../../base/bytes.ts";
+import { hashBytes, hashOfWords, hashWords } from "../../base/hash64.ts";
+import { utf8Encode } from "../../base/utf8.ts";
+import { BoltReader } from "../etcd-file/bolt-reader.ts";
+import { encodeFields } from "../etcd-file/fields.ts";
+import { type Load, readDatabase } from "../etcd-file/import.ts";
+import { writeRole, writeUser } from "../etcd-file/records.ts";
+import type { UserListing } from "../kv/auth/model.ts";
+import type { KvStore } from "../kv/kv-store.ts";
+import { isLogoutId } from "../kv/leases/logout-leases.ts";
+import type { LeaseId, Pair } from "../kv/model.ts";
+import type { FileSystem } from "../ports/file.ts";
+import { aboutBackup } from "./backup-file.ts";
 
 /** Plain data, so that it can be kept as JSON. */
 export type Summary = {

@@ -1,14 +1,14 @@
 /** Builds the state machine from files, all at once: no requests wait. */
-import { MalformedBytes } from "../../base/bytes.js";
-import type { Batch } from "../../paxos/terms/batch.js";
-import type { SnapshotMeta } from "../../paxos/terms/message.js";
-import type { KvStore } from "../kv/kv-store.js";
-import { rulesOf } from "../kv/old-rules.js";
-import { Store } from "../kv/store.js";
-import type { TornSessions } from "../kv/torn-sessions.js";
-import { loadStore } from "../server/lifecycle/load-store.js";
-import { readForward } from "../server/requests/forwards.js";
-import type { ReadDirectory } from "../storage/directory/read-directory.js";
+import { MalformedBytes } from "../../base/bytes.ts";
+import type { Batch } from "../../paxos/terms/batch.ts";
+import type { SnapshotMeta } from "../../paxos/terms/message.ts";
+import type { KvStore } from "../kv/kv-store.ts";
+import { rulesOf } from "../kv/old-rules.ts";
+import { Store } from "../kv/store.ts";
+import type { TornSessions } from "../kv/torn-sessions.ts";
+import { loadStore } from "../server/lifecycle/load-store.ts";
+import { readForward } from "../server/requests/forwards.ts";
+import type { ReadDirectory } from "../storage/directory/read-directory.ts";
 
 /** What the operator is told of a snapshot with torn sessions. */
 export const TORN =

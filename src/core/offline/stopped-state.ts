@@ -1,14 +1,14 @@
 /** The state of a server that has stopped, read from its files. It must never change them. */
 
-import { NOOP_BATCH } from "../../paxos/terms/batch.js";
-import { slot } from "../../paxos/terms/ids.js";
-import { type Durable, heldValue, highestHeld } from "../../paxos/terms/record.js";
-import type { KvStore } from "../kv/kv-store.js";
-import { Store } from "../kv/store.js";
-import { takeOrigin } from "../server/lifecycle/origin.js";
-import { applyEntries, levelsOf } from "../server/start/replay.js";
-import type { ReadDirectory } from "../storage/directory/read-directory.js";
-import { stateOf } from "./state.js";
+import { NOOP_BATCH } from "../../paxos/terms/batch.ts";
+import { slot } from "../../paxos/terms/ids.ts";
+import { type Durable, heldValue, highestHeld } from "../../paxos/terms/record.ts";
+import type { KvStore } from "../kv/kv-store.ts";
+import { Store } from "../kv/store.ts";
+import { takeOrigin } from "../server/lifecycle/origin.ts";
+import { applyEntries, levelsOf } from "../server/start/replay.ts";
+import type { ReadDirectory } from "../storage/directory/read-directory.ts";
+import { stateOf } from "./state.ts";
 
 /** Applies all that the server has accepted, because it may not have learned what was decided. Rejects with a StorageFailure. */
 export async function lastStateOf({ durable, chunks }: ReadDirectory): Promise<KvStore> {

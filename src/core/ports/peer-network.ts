@@ -3,8 +3,8 @@
  * their order, except that those without data may pass data that waits for the link. A closed stream loses what was under way, and nothing
  * here sends again. Failing to send is silent: the core repeats.
  */
-import type { Address } from "../../paxos/terms/ids.js";
-import type { Header, Message } from "../../paxos/terms/message.js";
+import type { Address } from "../../paxos/terms/ids.ts";
+import type { Header, Message } from "../../paxos/terms/message.ts";
 
 /** The network's callbacks. All calls come from the event loop, never from inside `send`. */
 export interface PeerEvents {

@@ -2,8 +2,8 @@
  * What carries the streams between servers. It makes one attempt at whatever it is asked: `src/core/links` decides when to dial, to look a name
  * up and to give up.
  */
-import type { Address } from "../../paxos/terms/ids.js";
-import type { Header, Message } from "../../paxos/terms/message.js";
+import type { Address } from "../../paxos/terms/ids.ts";
+import type { Header, Message } from "../../paxos/terms/message.ts";
 
 /** An encoded message in two parts that follow each other; the second may be empty. */
 export type PeerFrame = readonly [Uint8Array, Uint8Array];

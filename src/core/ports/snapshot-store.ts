@@ -6,7 +6,7 @@
  * Every promise rejects with a StorageFailure. One of kind "full" from a writer or receiver is survivable: abort it.
  * After any other the process must end.
  */
-import type { SnapshotMeta } from "../../paxos/terms/message.js";
+import type { SnapshotMeta } from "../../paxos/terms/message.ts";
 
 /** The facts of a snapshot of the state after `index` that are known before it is written. */
 export type SnapshotBase = Pick<SnapshotMeta, "index" | "chain" | "stateHash" | "configuration">;

@@ -1,8 +1,8 @@
 /** The log of one replica. Either a commit is on disk when its callback runs, or the server ends. */
-import type { Hash64 } from "../../base/hash64.js";
-import type { Batch } from "../../paxos/terms/batch.js";
-import type { Slot } from "../../paxos/terms/ids.js";
-import type { WalRecord } from "../../paxos/terms/record.js";
+import type { Hash64 } from "../../base/hash64.ts";
+import type { Batch } from "../../paxos/terms/batch.ts";
+import type { Slot } from "../../paxos/terms/ids.ts";
+import type { WalRecord } from "../../paxos/terms/record.ts";
 
 export interface Wal {
   /**

@@ -1,17 +1,17 @@
 /** What a write must pass before it is queued: room on the disk and in memory, its size, and its caller's rights. */
-import { BATCH_PAYLOAD_MAX } from "../../paxos/terms/batch.js";
-import { type Caller, NOBODY } from "../kv/auth/model.js";
-import { stampOf } from "../kv/auth/rights.js";
-import { type Command, encodeCommand, encodeSigned } from "../kv/operations/command.js";
-import type { Lifecycle } from "./lifecycle/lifecycle.js";
-import type { DiskMonitor } from "./monitors/disk-monitor.js";
-import type { MemoryMonitor } from "./monitors/memory-monitor.js";
-import { Arena } from "./requests/arena.js";
-import { checkAtDoor, type Reader, SecondLooks } from "./requests/rights-gate.js";
-import type { WriteNumber, WriteWaiter } from "./requests/write.js";
-import type { WriteQueue } from "./requests/write-queue.js";
-import type { ServerOptions } from "./terms/server-options.js";
-import { StoreError } from "./terms/store-error.js";
+import { BATCH_PAYLOAD_MAX } from "../../paxos/terms/batch.ts";
+import { type Caller, NOBODY } from "../kv/auth/model.ts";
+import { stampOf } from "../kv/auth/rights.ts";
+import { type Command, encodeCommand, encodeSigned } from "../kv/operations/command.ts";
+import type { Lifecycle } from "./lifecycle/lifecycle.ts";
+import type { DiskMonitor } from "./monitors/disk-monitor.ts";
+import type { MemoryMonitor } from "./monitors/memory-monitor.ts";
+import { Arena } from "./requests/arena.ts";
+import { checkAtDoor, type Reader, SecondLooks } from "./requests/rights-gate.ts";
+import type { WriteNumber, WriteWaiter } from "./requests/write.ts";
+import type { WriteQueue } from "./requests/write-queue.ts";
+import type { ServerOptions } from "./terms/server-options.ts";
+import { StoreError } from "./terms/store-error.ts";
 
 /** The largest command that fits, alone, in a batch and in a Forward. */
 export const COMMAND_BYTES_MAX = BATCH_PAYLOAD_MAX - 1024;

@@ -1,7 +1,7 @@
 /** What clients and operators of a whole cluster in virtual time notice of the quorum policy, and of a slow disk. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../sim/testing/test-cluster.js";
+import { TestCluster } from "../../../sim/testing/test-cluster.ts";
 
 const AUTOPILOT = { removeAfterMs: 1000, stableMs: 500 };
 

@@ -1,8 +1,8 @@
 /** All that a server does because time passes, and all that its parts warn of. */
-import { MICROS_A_MILLI } from "../../base/time.js";
-import type { Micros } from "../../paxos/terms/ids.js";
-import { durableDecided } from "../../paxos/terms/record.js";
-import type { Parts } from "./parts.js";
+import { MICROS_A_MILLI } from "../../base/time.ts";
+import type { Micros } from "../../paxos/terms/ids.ts";
+import { durableDecided } from "../../paxos/terms/record.ts";
+import type { Parts } from "./parts.ts";
 
 /** A pause in the writes that is worth a sync of its own for the decided slot. */
 const REST_MS = 1000;

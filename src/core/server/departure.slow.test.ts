@@ -4,14 +4,14 @@
  */
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import type { Outcome } from "../../../sim/testing/test-cluster.js";
-import { TestCluster } from "../../../sim/testing/test-cluster.js";
-import { present } from "../../base/assert.js";
-import { hashBytes } from "../../base/hash64.js";
-import type { ReplicaState } from "../../paxos/replica.js";
-import { replicaId, slot } from "../../paxos/terms/ids.js";
-import { OPEN_END } from "../kv/model.js";
-import { EXIT_STATUS } from "./lifecycle/exit-status.js";
+import type { Outcome } from "../../../sim/testing/test-cluster.ts";
+import { TestCluster } from "../../../sim/testing/test-cluster.ts";
+import { present } from "../../base/assert.ts";
+import { hashBytes } from "../../base/hash64.ts";
+import type { ReplicaState } from "../../paxos/replica.ts";
+import { replicaId, slot } from "../../paxos/terms/ids.ts";
+import { OPEN_END } from "../kv/model.ts";
+import { EXIT_STATUS } from "./lifecycle/exit-status.ts";
 
 /** Longer than a removed server stays for its farewell, ms. */
 const LONGER_THAN_FAREWELL_MS = 3000;

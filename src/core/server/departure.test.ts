@@ -1,7 +1,7 @@
 /** A clean stop that would end the quorum, with whole servers in virtual time. testdata/stopping.txt has the autopilot's cases. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../sim/testing/test-cluster.js";
+import { TestCluster } from "../../../sim/testing/test-cluster.ts";
 
 /** Three servers, of which a follower has been dead for a second. */
 async function twoOfThree() {

@@ -2,17 +2,17 @@
  * Graceful shutdown. A server that is asked to stop hands over and finishes its running requests. A removed server finishes them too, and
  * exits with its own status. Every wait is bounded, so an unresponsive cluster cannot keep the process alive.
  */
-import { isNeeded, nextTieBreak, strandsObservers } from "../../paxos/replica.js";
-import type { Clock } from "../ports/clock.js";
-import { EXIT_STATUS } from "./lifecycle/exit-status.js";
-import type { Lifecycle } from "./lifecycle/lifecycle.js";
-import { until } from "./lifecycle/waiting.js";
-import type { ReplicaDriver } from "./loop/replica-driver.js";
-import type { Changes } from "./requests/changes.js";
-import type { Proposals } from "./requests/proposals.js";
-import type { Reads } from "./requests/reads.js";
-import type { ServerConfig } from "./terms/config.js";
-import type { ServerOptions } from "./terms/server-options.js";
+import { isNeeded, nextTieBreak, strandsObservers } from "../../paxos/replica.ts";
+import type { Clock } from "../ports/clock.ts";
+import { EXIT_STATUS } from "./lifecycle/exit-status.ts";
+import type { Lifecycle } from "./lifecycle/lifecycle.ts";
+import { until } from "./lifecycle/waiting.ts";
+import type { ReplicaDriver } from "./loop/replica-driver.ts";
+import type { Changes } from "./requests/changes.ts";
+import type { Proposals } from "./requests/proposals.ts";
+import type { Reads } from "./requests/reads.ts";
+import type { ServerConfig } from "./terms/config.ts";
+import type { ServerOptions } from "./terms/server-options.ts";
 
 /** How long a graceful stop waits for the hand-over; PROTOCOL §2.5 gives the window one second. */
 const HANDOVER_MS = 1500;

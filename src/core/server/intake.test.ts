@@ -1,18 +1,18 @@
 /** How messages of other servers are routed and filtered before the replica sees them. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { seedPrng } from "../../base/prng.js";
-import { utf8Encode } from "../../base/utf8.js";
-import { BALLOT_ZERO, ballot } from "../../paxos/terms/ballot.js";
-import { type Batch, commandsBatch, NOOP_BATCH } from "../../paxos/terms/batch.js";
-import { address, replicaId, SLOT_ZERO, slot } from "../../paxos/terms/ids.js";
-import type { Message } from "../../paxos/terms/message.js";
-import { loneReplica } from "../../paxos/testing/lone-replica.js";
-import { NO_SESSION } from "../kv/model.js";
-import { BatchBuilder } from "../kv/operations/batch.js";
-import { encodePlainPut } from "../kv/operations/command.js";
-import { Intake } from "./intake.js";
-import { FailRate } from "./loop/fail-rate.js";
+import { seedPrng } from "../../base/prng.ts";
+import { utf8Encode } from "../../base/utf8.ts";
+import { BALLOT_ZERO, ballot } from "../../paxos/terms/ballot.ts";
+import { type Batch, commandsBatch, NOOP_BATCH } from "../../paxos/terms/batch.ts";
+import { address, replicaId, SLOT_ZERO, slot } from "../../paxos/terms/ids.ts";
+import type { Message } from "../../paxos/terms/message.ts";
+import { loneReplica } from "../../paxos/testing/lone-replica.ts";
+import { NO_SESSION } from "../kv/model.ts";
+import { BatchBuilder } from "../kv/operations/batch.ts";
+import { encodePlainPut } from "../kv/operations/command.ts";
+import { Intake } from "./intake.ts";
+import { FailRate } from "./loop/fail-rate.ts";
 
 const prepare: Message = { kind: "prepare", ballot: ballot(3, 1), from: slot(1), handoverOf: null };
 

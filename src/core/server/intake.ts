@@ -3,23 +3,23 @@
  * the replica, unless fail_rate drops them. It never repeats the protocol's checks. It does refuse unreadable commands,
  * because the protocol never looks into a batch.
  */
-import { MalformedBytes } from "../../base/bytes.js";
-import { isKnownPeer, isNamed } from "../../paxos/replica.js";
-import type { Batch } from "../../paxos/terms/batch.js";
-import type { Address } from "../../paxos/terms/ids.js";
-import type { Header, Message } from "../../paxos/terms/message.js";
-import { checkBatch } from "../kv/operations/command.js";
-import type { Clock } from "../ports/clock.js";
-import type { PeerEvents } from "../ports/peer-network.js";
-import type { Backlog } from "./bandwidth/backlog.js";
-import type { LinkHandover } from "./bandwidth/link-handover.js";
-import type { Leases } from "./lease/leases.js";
-import type { Lifecycle } from "./lifecycle/lifecycle.js";
-import type { FailRate } from "./loop/fail-rate.js";
-import type { MessageLog } from "./loop/message-log.js";
-import type { ReplicaDriver } from "./loop/replica-driver.js";
-import type { Notices } from "./monitors/notices.js";
-import type { Proposals } from "./requests/proposals.js";
+import { MalformedBytes } from "../../base/bytes.ts";
+import { isKnownPeer, isNamed } from "../../paxos/replica.ts";
+import type { Batch } from "../../paxos/terms/batch.ts";
+import type { Address } from "../../paxos/terms/ids.ts";
+import type { Header, Message } from "../../paxos/terms/message.ts";
+import { checkBatch } from "../kv/operations/command.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { PeerEvents } from "../ports/peer-network.ts";
+import type { Backlog } from "./bandwidth/backlog.ts";
+import type { LinkHandover } from "./bandwidth/link-handover.ts";
+import type { Leases } from "./lease/leases.ts";
+import type { Lifecycle } from "./lifecycle/lifecycle.ts";
+import type { FailRate } from "./loop/fail-rate.ts";
+import type { MessageLog } from "./loop/message-log.ts";
+import type { ReplicaDriver } from "./loop/replica-driver.ts";
+import type { Notices } from "./monitors/notices.ts";
+import type { Proposals } from "./requests/proposals.ts";
 
 export type IntakeOptions = {
   readonly clock: Pick<Clock, "nowMicros">;

@@ -1,14 +1,14 @@
 /** The stages of whole servers that start, join or are cut off, in virtual time, and what a server shows of the writes that it answered. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../sim/testing/test-cluster.js";
-import { utf8Encode } from "../../base/utf8.js";
-import { slot } from "../../paxos/terms/ids.js";
-import { NO_LEASE, newFound } from "../kv/model.js";
-import { Store } from "../kv/store.js";
-import { Knowledge, type Stage } from "./knowledge.js";
-import type { Server } from "./server.js";
-import { SILENT_LOGGER } from "./terms/logger.js";
+import { TestCluster } from "../../../sim/testing/test-cluster.ts";
+import { utf8Encode } from "../../base/utf8.ts";
+import { slot } from "../../paxos/terms/ids.ts";
+import { NO_LEASE, newFound } from "../kv/model.ts";
+import { Store } from "../kv/store.ts";
+import { Knowledge, type Stage } from "./knowledge.ts";
+import type { Server } from "./server.ts";
+import { SILENT_LOGGER } from "./terms/logger.ts";
 
 const STAGES: readonly Stage[] = ["nothing", "own-log", "data", "caught-up"];
 const stageOf = ({ knowledge }: Pick<Server, "knowledge">): Stage | undefined => STAGES.findLast((stage) => knowledge.has(stage));

@@ -2,14 +2,14 @@
  * What this server knows, and so what it may answer (PROTOCOL §5.6). Calls, probes and `status` all ask here.
  * It must never report more than the state machine holds: in doubt a call waits, and fails at its deadline.
  */
-import { MICROS_A_MILLI } from "../../base/time.js";
-import { awaitsVote, hasSkippedSnapshot, isListedAt, policyOf, type ReplicaState, unconnectedVoters } from "../../paxos/replica.js";
-import type { KvStore } from "../kv/kv-store.js";
-import type { Applier } from "./loop/applier.js";
-import type { ReadWaiter } from "./requests/reads.js";
-import type { Logger } from "./terms/logger.js";
-import { StoreError } from "./terms/store-error.js";
-import { type Outage, verdictOf } from "./terms/wait-policy.js";
+import { MICROS_A_MILLI } from "../../base/time.ts";
+import { awaitsVote, hasSkippedSnapshot, isListedAt, policyOf, type ReplicaState, unconnectedVoters } from "../../paxos/replica.ts";
+import type { KvStore } from "../kv/kv-store.ts";
+import type { Applier } from "./loop/applier.ts";
+import type { ReadWaiter } from "./requests/reads.ts";
+import type { Logger } from "./terms/logger.ts";
+import { StoreError } from "./terms/store-error.ts";
+import { type Outage, verdictOf } from "./terms/wait-policy.ts";
 
 /**
  * In rising order. A server keeps a stage once it has reached it, except while it has dropped its state to load another, or is stranded.

@@ -1,11 +1,11 @@
 /** How often the servers of a cluster in virtual time wake and speak: rarely at rest, and soon enough when something happens. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../sim/testing/test-cluster.js";
-import { step } from "../../paxos/replica.js";
-import { NOT_DUE } from "../../paxos/terms/state.js";
-import { tickUntil } from "../../paxos/testing/lone-replica.js";
-import { acquainted, LINEAGE } from "../../paxos/testing/two-members.js";
+import { TestCluster } from "../../../sim/testing/test-cluster.ts";
+import { step } from "../../paxos/replica.ts";
+import { NOT_DUE } from "../../paxos/terms/state.ts";
+import { tickUntil } from "../../paxos/testing/lone-replica.ts";
+import { acquainted, LINEAGE } from "../../paxos/testing/two-members.ts";
 
 async function atRest() {
   const cluster = await TestCluster.started(3, { quorum: "majority" });

@@ -3,11 +3,11 @@
  * It also detects that the machine was suspended.
  */
 
-import { MICROS_A_MILLI } from "../../base/time.js";
-import { isAtRest, LONG_STALL_MS } from "../../paxos/replica.js";
-import type { Clock, TimerHandle } from "../ports/clock.js";
-import type { Lifecycle } from "./lifecycle/lifecycle.js";
-import type { ReplicaDriver } from "./loop/replica-driver.js";
+import { MICROS_A_MILLI } from "../../base/time.ts";
+import { isAtRest, LONG_STALL_MS } from "../../paxos/replica.ts";
+import type { Clock, TimerHandle } from "../ports/clock.ts";
+import type { Lifecycle } from "./lifecycle/lifecycle.ts";
+import type { ReplicaDriver } from "./loop/replica-driver.ts";
 
 /** Ticks in one pingMs while work is under way. */
 const TICKS_PER_PING = 4;

@@ -1,15 +1,15 @@
 /** What a whole server refuses at once: calls beyond its bounds, and calls after its end. */
 import { deepEqual, equal, ok, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../sim/testing/test-cluster.js";
-import { MalformedBytes } from "../../base/bytes.js";
-import { leaseId } from "../kv/model.js";
-import { bytes } from "../kv/testing/kit.js";
-import { LEASE_CALLS_MAX } from "./lease/lease-calls.js";
-import { QUESTIONS_MAX, readAnswers, writeAnswers } from "./lease/lease-messages.js";
-import { READS_WAITING_MAX } from "./requests/reads.js";
-import { StoreError } from "./terms/store-error.js";
-import type { WatchClient } from "./watch/watcher.js";
+import { TestCluster } from "../../../sim/testing/test-cluster.ts";
+import { MalformedBytes } from "../../base/bytes.ts";
+import { leaseId } from "../kv/model.ts";
+import { bytes } from "../kv/testing/kit.ts";
+import { LEASE_CALLS_MAX } from "./lease/lease-calls.ts";
+import { QUESTIONS_MAX, readAnswers, writeAnswers } from "./lease/lease-messages.ts";
+import { READS_WAITING_MAX } from "./requests/reads.ts";
+import { StoreError } from "./terms/store-error.ts";
+import type { WatchClient } from "./watch/watcher.ts";
 
 const LEASE = leaseId(1n);
 /** No key changes in these tests, so a watcher's client is never called. */

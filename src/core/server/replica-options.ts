@@ -1,11 +1,11 @@
 /** The part of a server's configuration that the protocol core needs. */
 
-import { canonicalOf } from "../../base/address.js";
-import { type Build, LEVEL_MAX } from "../../base/levels.js";
-import type { ReplicaOptions } from "../../paxos/replica.js";
-import { address } from "../../paxos/terms/ids.js";
-import { isTakeOver } from "./lease/take-over.js";
-import type { ServerConfig } from "./terms/config.js";
+import { canonicalOf } from "../../base/address.ts";
+import { type Build, LEVEL_MAX } from "../../base/levels.ts";
+import type { ReplicaOptions } from "../../paxos/replica.ts";
+import { address } from "../../paxos/terms/ids.ts";
+import { isTakeOver } from "./lease/take-over.ts";
+import type { ServerConfig } from "./terms/config.ts";
 
 /** The build that a server announces. */
 export function buildOf({ version, levelMax = LEVEL_MAX, maxMemoryBytes }: ServerConfig): Build {

@@ -1,10 +1,10 @@
 /** Whole servers in virtual time, on a log that ends at an old level (PROTOCOL §4.10). */
 import { equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../sim/testing/test-cluster.js";
-import { present } from "../../base/assert.js";
-import { LEVEL_MAX, LEVEL_MIN, LEVEL_SERVING } from "../../base/levels.js";
-import { PROBE_MS } from "./requests/probe.js";
+import { TestCluster } from "../../../sim/testing/test-cluster.ts";
+import { present } from "../../base/assert.ts";
+import { LEVEL_MAX, LEVEL_MIN, LEVEL_SERVING } from "../../base/levels.ts";
+import { PROBE_MS } from "./requests/probe.ts";
 
 /** Level 9 refuses it. */
 const LONG_KEY = "k".repeat(65_537);

@@ -1,15 +1,15 @@
 /** Whole servers in virtual time: founding, reads and writes through every server, take-over, loss of the quorum, restarts, snapshots. */
 import { deepEqual, equal, fail, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../sim/testing/test-cluster.js";
-import { present } from "../../base/assert.js";
-import { SLOW } from "../../base/testing/run-settings.js";
-import { utf8Encode } from "../../base/utf8.js";
-import { OPEN_END } from "../kv/model.js";
-import { encodePlainPut } from "../kv/operations/command.js";
-import { COMMAND_BYTES_MAX } from "./admission.js";
-import { ANSWER_BYTES_A_TURN } from "./requests/reads.js";
-import { isKept } from "./testing/is-kept.js";
+import { TestCluster } from "../../../sim/testing/test-cluster.ts";
+import { present } from "../../base/assert.ts";
+import { SLOW } from "../../base/testing/run-settings.ts";
+import { utf8Encode } from "../../base/utf8.ts";
+import { OPEN_END } from "../kv/model.ts";
+import { encodePlainPut } from "../kv/operations/command.ts";
+import { COMMAND_BYTES_MAX } from "./admission.ts";
+import { ANSWER_BYTES_A_TURN } from "./requests/reads.ts";
+import { isKept } from "./testing/is-kept.ts";
 
 test("three servers found a cluster; each takes writes and reads what the others wrote", async () => {
   const cluster = await TestCluster.started(3);

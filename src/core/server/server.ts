@@ -8,9 +8,9 @@
  * parts.ts creates the parts, and chores.ts lists what they do as time passes.
  */
 
-import { unreachable } from "../../base/assert.js";
-import { MICROS_A_MILLI } from "../../base/time.js";
-import { isOtherToken } from "../../paxos/membership/token.js";
+import { unreachable } from "../../base/assert.ts";
+import { MICROS_A_MILLI } from "../../base/time.ts";
+import { isOtherToken } from "../../paxos/membership/token.ts";
 import {
   CHECKPOINT_SLOTS,
   configurationAt,
@@ -19,39 +19,39 @@ import {
   type ReplicaState,
   type ReplicaStatus,
   strandedSentence,
-} from "../../paxos/replica.js";
-import { levelOf } from "../../paxos/terms/configuration.js";
-import { type Address, type ClusterId, type Lineage, NO_CLUSTER, type ReplicaId, type Slot } from "../../paxos/terms/ids.js";
-import type { MembershipChange } from "../../paxos/terms/message.js";
-import { type Caller, NOBODY } from "../kv/auth/model.js";
-import type { KvStore } from "../kv/kv-store.js";
-import type { Command } from "../kv/operations/command.js";
-import type { Clock } from "../ports/clock.js";
-import { type Chore, choresOf } from "./chores.js";
-import type { Knowledge } from "./knowledge.js";
-import type { Leases } from "./lease/leases.js";
-import type { Lifecycle } from "./lifecycle/lifecycle.js";
-import { takeOrigin } from "./lifecycle/origin.js";
-import { until } from "./lifecycle/waiting.js";
-import type { ServerEffect } from "./loop/replica-driver.js";
-import type { Observation } from "./meters/request-meter.js";
-import type { LargeCommandMonitor } from "./monitors/large-command-monitor.js";
-import { KEPT_HISTORY } from "./monitors/memory-guard.js";
-import { createParts, type Parts } from "./parts.js";
-import type { Happenings } from "./recording/happenings.js";
-import type { Recorder } from "./recording/recorder.js";
-import type { ChangeOutcome } from "./requests/changes.js";
-import { whatIsMissing } from "./requests/explain.js";
-import { takesWrites } from "./requests/probe.js";
-import type { ReadWaiter } from "./requests/reads.js";
-import type { RightsNews } from "./requests/rights-news.js";
-import type { WriteNumber, WriteWaiter } from "./requests/write.js";
-import { Backup } from "./snapshots/backup.js";
-import { countsOf, inUseOf, replicaStatusOf, type ServerCounts, type ServerStatus, serverStatusOf } from "./status.js";
-import type { Buffers } from "./terms/memory.js";
-import type { ServerOptions } from "./terms/server-options.js";
-import { StoreError } from "./terms/store-error.js";
-import type { WatchHub } from "./watch/watch-hub.js";
+} from "../../paxos/replica.ts";
+import { levelOf } from "../../paxos/terms/configuration.ts";
+import { type Address, type ClusterId, type Lineage, NO_CLUSTER, type ReplicaId, type Slot } from "../../paxos/terms/ids.ts";
+import type { MembershipChange } from "../../paxos/terms/message.ts";
+import { type Caller, NOBODY } from "../kv/auth/model.ts";
+import type { KvStore } from "../kv/kv-store.ts";
+import type { Command } from "../kv/operations/command.ts";
+import type { Clock } from "../ports/clock.ts";
+import { type Chore, choresOf } from "./chores.ts";
+import type { Knowledge } from "./knowledge.ts";
+import type { Leases } from "./lease/leases.ts";
+import type { Lifecycle } from "./lifecycle/lifecycle.ts";
+import { takeOrigin } from "./lifecycle/origin.ts";
+import { until } from "./lifecycle/waiting.ts";
+import type { ServerEffect } from "./loop/replica-driver.ts";
+import type { Observation } from "./meters/request-meter.ts";
+import type { LargeCommandMonitor } from "./monitors/large-command-monitor.ts";
+import { KEPT_HISTORY } from "./monitors/memory-guard.ts";
+import { createParts, type Parts } from "./parts.ts";
+import type { Happenings } from "./recording/happenings.ts";
+import type { Recorder } from "./recording/recorder.ts";
+import type { ChangeOutcome } from "./requests/changes.ts";
+import { whatIsMissing } from "./requests/explain.ts";
+import { takesWrites } from "./requests/probe.ts";
+import type { ReadWaiter } from "./requests/reads.ts";
+import type { RightsNews } from "./requests/rights-news.ts";
+import type { WriteNumber, WriteWaiter } from "./requests/write.ts";
+import { Backup } from "./snapshots/backup.ts";
+import { countsOf, inUseOf, replicaStatusOf, type ServerCounts, type ServerStatus, serverStatusOf } from "./status.ts";
+import type { Buffers } from "./terms/memory.ts";
+import type { ServerOptions } from "./terms/server-options.ts";
+import { StoreError } from "./terms/store-error.ts";
+import type { WatchHub } from "./watch/watch-hub.ts";
 
 export type Identity = {
   readonly clusterId: ClusterId;

@@ -1,14 +1,14 @@
 /** The view that a server has of itself and of the cluster, as a plain value for `synod status`. It comes from memory, also while nothing can be decided. */
 
-import { MICROS_A_MILLI } from "../../base/time.js";
-import { type ReplicaStatus, statusOf } from "../../paxos/replica.js";
-import type { KvStats, KvStore } from "../kv/kv-store.js";
-import type { Chore } from "./chores.js";
-import type { RequestTotals } from "./meters/request-meter.js";
-import type { WorkCounts } from "./meters/work-meter.js";
-import type { Parts } from "./parts.js";
-import type { Buffers } from "./terms/memory.js";
-import type { WatchCounts } from "./watch/watcher.js";
+import { MICROS_A_MILLI } from "../../base/time.ts";
+import { type ReplicaStatus, statusOf } from "../../paxos/replica.ts";
+import type { KvStats, KvStore } from "../kv/kv-store.ts";
+import type { Chore } from "./chores.ts";
+import type { RequestTotals } from "./meters/request-meter.ts";
+import type { WorkCounts } from "./meters/work-meter.ts";
+import type { Parts } from "./parts.ts";
+import type { Buffers } from "./terms/memory.ts";
+import type { WatchCounts } from "./watch/watcher.ts";
 
 /** A server's counters since its start, and its current backlog, for monitoring. */
 export type ServerCounts = RequestTotals & {

@@ -1,17 +1,17 @@
 /** Users on whole servers of a simulated cluster: the check at the door, the news of lost rights, housekeeping, and a root password. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../sim/testing/test-cluster.js";
-import { type AuthChange, type Caller, NOBODY, OPERATOR } from "../kv/auth/model.js";
-import { checkRange } from "../kv/auth/rights.js";
-import { leaseId } from "../kv/model.js";
-import type { Command } from "../kv/operations/command.js";
-import { bytes } from "../kv/testing/kit.js";
-import { addUser, idOf, outcomeOf, permit, settingUp } from "../kv/testing/users.js";
-import { Backup } from "./snapshots/backup.js";
-import type { ServerConfig } from "./terms/config.js";
-import { BUFFERS } from "./terms/memory.js";
-import { Watcher } from "./watch/watcher.js";
+import { TestCluster } from "../../../sim/testing/test-cluster.ts";
+import { type AuthChange, type Caller, NOBODY, OPERATOR } from "../kv/auth/model.ts";
+import { checkRange } from "../kv/auth/rights.ts";
+import { leaseId } from "../kv/model.ts";
+import type { Command } from "../kv/operations/command.ts";
+import { bytes } from "../kv/testing/kit.ts";
+import { addUser, idOf, outcomeOf, permit, settingUp } from "../kv/testing/users.ts";
+import { Backup } from "./snapshots/backup.ts";
+import type { ServerConfig } from "./terms/config.ts";
+import { BUFFERS } from "./terms/memory.ts";
+import { Watcher } from "./watch/watcher.ts";
 
 const PUT: Command = { kind: "put", key: bytes("a"), value: bytes("v") };
 const REVOKE: AuthChange = { kind: "revokeRole", name: "ann", role: "ann" };

@@ -5,13 +5,13 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TestDisk } from "../../../sim/testing/test-disk.js";
-import { nextInt, seedPrng } from "../../base/prng.js";
-import { ballot } from "../../paxos/terms/ballot.js";
-import { slot } from "../../paxos/terms/ids.js";
-import type { WalRecord } from "../../paxos/terms/record.js";
-import { BLOCK_BYTES } from "./limits.js";
-import { StorageFailure } from "./storage-failure.js";
+import { TestDisk } from "../../../sim/testing/test-disk.ts";
+import { nextInt, seedPrng } from "../../base/prng.ts";
+import { ballot } from "../../paxos/terms/ballot.ts";
+import { slot } from "../../paxos/terms/ids.ts";
+import type { WalRecord } from "../../paxos/terms/record.ts";
+import { BLOCK_BYTES } from "./limits.ts";
+import { StorageFailure } from "./storage-failure.ts";
 import {
   accept,
   checkSalvage,
@@ -24,9 +24,9 @@ import {
   SMALL_SEGMENT,
   textOf,
   trimTo,
-} from "./testing/storage-world.js";
-import { decodeBatchHeader } from "./wal/batch-header.js";
-import { recoverLog } from "./wal/recovery.js";
+} from "./testing/storage-world.ts";
+import { decodeBatchHeader } from "./wal/batch-header.ts";
+import { recoverLog } from "./wal/recovery.ts";
 
 type Log = { readonly disk: TestDisk; readonly model: Model; readonly numbers: readonly number[] };
 

@@ -1,14 +1,14 @@
 /** The note of the log's synced end, on a disk in memory: which logs it condemns, which it must not, and what it costs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { mapLog } from "../../../sim/disk/log-map.js";
-import { TestDisk } from "../../../sim/testing/test-disk.js";
-import { present } from "../../base/assert.js";
-import { ballot } from "../../paxos/terms/ballot.js";
-import { END_NOTE_FILE, pathIn } from "./directory/layout.js";
-import { readDirectory } from "./directory/read-directory.js";
-import { BLOCK_BYTES, SPACE_POLL_MS } from "./limits.js";
-import { accept, commit, DIRECTORY, IDENTITY, openWorld, salvageOf, type World } from "./testing/storage-world.js";
+import { mapLog } from "../../../sim/disk/log-map.ts";
+import { TestDisk } from "../../../sim/testing/test-disk.ts";
+import { present } from "../../base/assert.ts";
+import { ballot } from "../../paxos/terms/ballot.ts";
+import { END_NOTE_FILE, pathIn } from "./directory/layout.ts";
+import { readDirectory } from "./directory/read-directory.ts";
+import { BLOCK_BYTES, SPACE_POLL_MS } from "./limits.ts";
+import { accept, commit, DIRECTORY, IDENTITY, openWorld, salvageOf, type World } from "./testing/storage-world.ts";
 
 const NOTE = pathIn(DIRECTORY, END_NOTE_FILE);
 const OPTIONS = { segmentBytes: 128 * 1024 };

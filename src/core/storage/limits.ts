@@ -1,5 +1,5 @@
 /** Every limit and fixed size of the storage layer, with the reason for its value. Numbers that are part of a file format say so. */
-import { formatOf, LEVEL_MAX } from "../../base/levels.js";
+import { formatOf, LEVEL_MAX } from "../../base/levels.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

@@ -5,18 +5,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { TestDisk } from "../../../sim/testing/test-disk.js";
-import { crc32c } from "../../base/crc32c.js";
-import { seedPrng } from "../../base/prng.js";
-import { utf8Encode } from "../../base/utf8.js";
-import { slot } from "../../paxos/terms/ids.js";
-import type { WalRecord } from "../../paxos/terms/record.js";
-import { FORMAT_FILE, pathIn, segmentName, writeAt } from "./directory/layout.js";
-import { BLOCK_BYTES } from "./limits.js";
-import { FORMAT_3 } from "./testing/format-3.js";
-import { accept, commit, DIRECTORY, IDENTITY, Model, openWorld, payload, takeSnapshot, textOf, trimTo } from "./testing/storage-world.js";
-import { BATCH_HEADER_BYTES, decodeBatchHeader, encodeBatchHeader } from "./wal/batch-header.js";
-import { viewOf } from "./wal/block.js";
+import { TestDisk } from "../../../sim/testing/test-disk.ts";
+import { crc32c } from "../../base/crc32c.ts";
+import { seedPrng } from "../../base/prng.ts";
+import { utf8Encode } from "../../base/utf8.ts";
+import { slot } from "../../paxos/terms/ids.ts";
+import type { WalRecord } from "../../paxos/terms/record.ts";
+import { FORMAT_FILE, pathIn, segmentName, writeAt } from "./directory/layout.ts";
+import { BLOCK_BYTES } from "./limits.ts";
+import { FORMAT_3 } from "./testing/format-3.ts";
+import { accept, commit, DIRECTORY, IDENTITY, Model, openWorld, payload, takeSnapshot, textOf, trimTo } from "./testing/storage-world.ts";
+import { BATCH_HEADER_BYTES, decodeBatchHeader, encodeBatchHeader } from "./wal/batch-header.ts";
+import { viewOf } from "./wal/block.ts";
 
 const MARK: WalRecord = { kind: "quarantine", slot: slot(4096), cause: "state" };
 

@@ -1,13 +1,13 @@
 /** Values that only the disk holds: they are read back while the log runs, and a start leaves them where they are. On a disk in memory. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TestDisk } from "../../../sim/testing/test-disk.js";
-import { commandsBatch } from "../../paxos/terms/batch.js";
-import { slot } from "../../paxos/terms/ids.js";
-import { segmentName, writeAt } from "./directory/layout.js";
-import { BLOCK_BYTES, SPARE_SEGMENTS_MAX } from "./limits.js";
-import type { Storage } from "./storage.js";
-import { accept, commit, DIRECTORY, openWorld, trimTo } from "./testing/storage-world.js";
+import { TestDisk } from "../../../sim/testing/test-disk.ts";
+import { commandsBatch } from "../../paxos/terms/batch.ts";
+import { slot } from "../../paxos/terms/ids.ts";
+import { segmentName, writeAt } from "./directory/layout.ts";
+import { BLOCK_BYTES, SPARE_SEGMENTS_MAX } from "./limits.ts";
+import type { Storage } from "./storage.ts";
+import { accept, commit, DIRECTORY, openWorld, trimTo } from "./testing/storage-world.ts";
 
 const OPTIONS = { segmentBytes: 128 * 1024 };
 const SLOTS = 60;

@@ -1,11 +1,11 @@
 /** Starts on a disk that has no byte to spare: any number of them works, and the power may fail anywhere in one. On a disk in memory. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TestDisk } from "../../../sim/testing/test-disk.js";
-import { SLOW } from "../../base/testing/run-settings.js";
-import { ballot } from "../../paxos/terms/ballot.js";
-import { segmentName } from "./directory/layout.js";
-import { accept, commit, DIRECTORY, IDENTITY, openWorld, salvageOf, textOf } from "./testing/storage-world.js";
+import { TestDisk } from "../../../sim/testing/test-disk.ts";
+import { SLOW } from "../../base/testing/run-settings.ts";
+import { ballot } from "../../paxos/terms/ballot.ts";
+import { segmentName } from "./directory/layout.ts";
+import { accept, commit, DIRECTORY, IDENTITY, openWorld, salvageOf, textOf } from "./testing/storage-world.ts";
 
 const SEGMENT = 64 * 1024;
 const OPTIONS = { segmentBytes: SEGMENT, ballastBytes: SEGMENT, reserveBytes: SEGMENT };

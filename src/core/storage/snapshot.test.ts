@@ -4,16 +4,16 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TestDisk } from "../../../sim/testing/test-disk.js";
-import { present } from "../../base/assert.js";
-import { MalformedBytes, toHex } from "../../base/bytes.js";
-import { SLOW } from "../../base/testing/run-settings.js";
-import { slot } from "../../paxos/terms/ids.js";
-import type { SnapshotMeta } from "../../paxos/terms/message.js";
-import { SNAPSHOT_CHUNK_MAX, SNAPSHOT_SERVED_KEEP_MS } from "./limits.js";
-import { hashChunk, hashChunks } from "./snapshots/snapshot-file.js";
-import { openStorage } from "./storage.js";
-import { StorageFailure } from "./storage-failure.js";
+import { TestDisk } from "../../../sim/testing/test-disk.ts";
+import { present } from "../../base/assert.ts";
+import { MalformedBytes, toHex } from "../../base/bytes.ts";
+import { SLOW } from "../../base/testing/run-settings.ts";
+import { slot } from "../../paxos/terms/ids.ts";
+import type { SnapshotMeta } from "../../paxos/terms/message.ts";
+import { SNAPSHOT_CHUNK_MAX, SNAPSHOT_SERVED_KEEP_MS } from "./limits.ts";
+import { hashChunk, hashChunks } from "./snapshots/snapshot-file.ts";
+import { openStorage } from "./storage.ts";
+import { StorageFailure } from "./storage-failure.ts";
 import {
   accept,
   checkSnapshot,
@@ -27,7 +27,7 @@ import {
   takeSnapshot,
   trimTo,
   worldParts,
-} from "./testing/storage-world.js";
+} from "./testing/storage-world.ts";
 
 async function snapshotFiles(disk: TestDisk): Promise<readonly string[]> {
   return (await disk.fileSystem().list(DIRECTORY)).filter((name) => name.startsWith("snapshot")).sort();

@@ -3,8 +3,8 @@
  * After one of kind "io" or "corrupt" the process must end, unless it only read for a peer: nothing here is ever tried again.
  */
 
-import { AssertionFailure } from "../../base/assert.js";
-import { codeOf, fileSystemDamageOf, isError, isUnreadable, messageOf } from "../../base/errors.js";
+import { AssertionFailure } from "../../base/assert.ts";
+import { codeOf, fileSystemDamageOf, isError, isUnreadable, messageOf } from "../../base/errors.ts";
 
 /**
  * The kinds of failure.

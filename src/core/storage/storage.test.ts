@@ -4,18 +4,18 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { drain } from "../../../sim/testing/drain.js";
-import { TestDisk } from "../../../sim/testing/test-disk.js";
-import { seedPrng } from "../../base/prng.js";
-import { utf8Encode } from "../../base/utf8.js";
-import { ballot } from "../../paxos/terms/ballot.js";
-import { commandsBatch, configurationBatch, NOOP_BATCH } from "../../paxos/terms/batch.js";
-import { slot } from "../../paxos/terms/ids.js";
-import type { WalRecord } from "../../paxos/terms/record.js";
-import { segmentName, writeAt } from "./directory/layout.js";
-import { FORMAT_VERSION, SEAL_BUSY_MS, SPACE_POLL_MS, SPARE_SEGMENTS_LOW, SPARE_SEGMENTS_MAX } from "./limits.js";
-import { openStorage } from "./storage.js";
-import { StorageFailure, type StorageFailureKind } from "./storage-failure.js";
+import { drain } from "../../../sim/testing/drain.ts";
+import { TestDisk } from "../../../sim/testing/test-disk.ts";
+import { seedPrng } from "../../base/prng.ts";
+import { utf8Encode } from "../../base/utf8.ts";
+import { ballot } from "../../paxos/terms/ballot.ts";
+import { commandsBatch, configurationBatch, NOOP_BATCH } from "../../paxos/terms/batch.ts";
+import { slot } from "../../paxos/terms/ids.ts";
+import type { WalRecord } from "../../paxos/terms/record.ts";
+import { segmentName, writeAt } from "./directory/layout.ts";
+import { FORMAT_VERSION, SEAL_BUSY_MS, SPACE_POLL_MS, SPARE_SEGMENTS_LOW, SPARE_SEGMENTS_MAX } from "./limits.ts";
+import { openStorage } from "./storage.ts";
+import { StorageFailure, type StorageFailureKind } from "./storage-failure.ts";
 import {
   accept,
   CONFIGURATION,
@@ -32,7 +32,7 @@ import {
   textOf,
   trimTo,
   worldParts,
-} from "./testing/storage-world.js";
+} from "./testing/storage-world.ts";
 
 const isFailure = (kind: StorageFailureKind, text?: RegExp) => (error: unknown) => {
   assert.ok(error instanceof StorageFailure, `expected a StorageFailure, got ${String(error)}`);

@@ -3,22 +3,22 @@
  * It returns only after that is synced, so every pledge rests on synced bytes (PROTOCOL §1.8). Must never repair or guess.
  */
 
-import { assert } from "../../base/assert.js";
-import { toHex } from "../../base/bytes.js";
-import { LEVEL_MIN } from "../../base/levels.js";
-import { diskId } from "../../paxos/terms/ids.js";
-import type { SnapshotMeta } from "../../paxos/terms/message.js";
-import { applyRecord, type Durable, emptyDurable, type WalRecord } from "../../paxos/terms/record.js";
-import type { Clock } from "../ports/clock.js";
-import type { DirectoryLock, FileSystem } from "../ports/file.js";
-import type { LogFollower } from "../ports/log-follower.js";
-import type { Random } from "../ports/random.js";
-import type { SnapshotStore } from "../ports/snapshot-store.js";
-import type { Wal } from "../ports/wal.js";
-import { isDeleted, lockWarnings, whileHeld } from "./directory/held-directory.js";
-import { type Inventory, missingFormat, pathIn, snapshotName, takeInventory, takePlace, writeAt, writeFormat } from "./directory/layout.js";
-import { PinningWal } from "./directory/pinning-wal.js";
-import { SpaceKeeper } from "./directory/space.js";
+import { assert } from "../../base/assert.ts";
+import { toHex } from "../../base/bytes.ts";
+import { LEVEL_MIN } from "../../base/levels.ts";
+import { diskId } from "../../paxos/terms/ids.ts";
+import type { SnapshotMeta } from "../../paxos/terms/message.ts";
+import { applyRecord, type Durable, emptyDurable, type WalRecord } from "../../paxos/terms/record.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { DirectoryLock, FileSystem } from "../ports/file.ts";
+import type { LogFollower } from "../ports/log-follower.ts";
+import type { Random } from "../ports/random.ts";
+import type { SnapshotStore } from "../ports/snapshot-store.ts";
+import type { Wal } from "../ports/wal.ts";
+import { isDeleted, lockWarnings, whileHeld } from "./directory/held-directory.ts";
+import { type Inventory, missingFormat, pathIn, snapshotName, takeInventory, takePlace, writeAt, writeFormat } from "./directory/layout.ts";
+import { PinningWal } from "./directory/pinning-wal.ts";
+import { SpaceKeeper } from "./directory/space.ts";
 import {
   BLOCK_BYTES,
   SEGMENT_BYTES_DEFAULT,
@@ -26,17 +26,17 @@ import {
   SEGMENT_BYTES_MIN,
   SPACE_RESERVE_DEFAULT,
   TAIL_BATCH_BYTES,
-} from "./limits.js";
-import { DiskSnapshotStore } from "./snapshots/disk-snapshot-store.js";
-import { chooseSnapshot } from "./snapshots/snapshot-choice.js";
-import { corrupt, failureOf, failureOfPlace, isForbidden, StorageFailure } from "./storage-failure.js";
-import { detach } from "./wal/detach.js";
-import { checkEnd, EndNoteKeeper } from "./wal/end-note.js";
-import { inBatches, liveTail } from "./wal/live-tail.js";
-import { type RecoveredLog, recoverLog } from "./wal/recovery.js";
-import { rewind } from "./wal/rewind.js";
-import { SegmentPool } from "./wal/segment-pool.js";
-import { drawSalt, type FirstBatches, type LogDamage, SegmentedWal } from "./wal/segmented-wal.js";
+} from "./limits.ts";
+import { DiskSnapshotStore } from "./snapshots/disk-snapshot-store.ts";
+import { chooseSnapshot } from "./snapshots/snapshot-choice.ts";
+import { corrupt, failureOf, failureOfPlace, isForbidden, StorageFailure } from "./storage-failure.ts";
+import { detach } from "./wal/detach.ts";
+import { checkEnd, EndNoteKeeper } from "./wal/end-note.ts";
+import { inBatches, liveTail } from "./wal/live-tail.ts";
+import { type RecoveredLog, recoverLog } from "./wal/recovery.ts";
+import { rewind } from "./wal/rewind.ts";
+import { SegmentPool } from "./wal/segment-pool.ts";
+import { drawSalt, type FirstBatches, type LogDamage, SegmentedWal } from "./wal/segmented-wal.ts";
 
 export type StorageOptions = {
   readonly fileSystem: FileSystem;

@@ -2,10 +2,10 @@
  * Cuts a connection's bytes into frames. Frames are lent where they lie, and only one that spans chunks is gathered.
  * Must never look at what frames mean, and must never hold a frame larger than we allowed.
  */
-import { assert } from "../../base/assert.js";
-import { FRAME_HEADER_BYTES, readU24, readU31 } from "./frames.js";
-import { Gather } from "./gather.js";
-import { giveBack } from "./spares.js";
+import { assert } from "../../base/assert.ts";
+import { FRAME_HEADER_BYTES, readU24, readU31 } from "./frames.ts";
+import { Gather } from "./gather.ts";
+import { giveBack } from "./spares.ts";
 
 const NONE = Buffer.alloc(0);
 

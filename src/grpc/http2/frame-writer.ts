@@ -2,12 +2,12 @@
  * Writes the frames of one connection to its output, and owns the encoder of its header blocks, since blocks must leave in the order in
  * which they were encoded. Must never write DATA: that is the sender's, which knows the windows.
  */
-import { utf8Encode } from "../../base/utf8.js";
-import { encodeFrame, FLAG, FRAME, FRAME_HEADER_BYTES, writeFrameHeader, writeU32 } from "./frames.js";
-import type { HeaderFields } from "./hpack-decoder.js";
-import { HpackEncoder } from "./hpack-encoder.js";
-import type { Output } from "./output.js";
-import type { Sender } from "./sender.js";
+import { utf8Encode } from "../../base/utf8.ts";
+import { encodeFrame, FLAG, FRAME, FRAME_HEADER_BYTES, writeFrameHeader, writeU32 } from "./frames.ts";
+import type { HeaderFields } from "./hpack-decoder.ts";
+import { HpackEncoder } from "./hpack-encoder.ts";
+import type { Output } from "./output.ts";
+import type { Sender } from "./sender.ts";
 
 /** The payload that PING carries and its answer repeats. */
 export const PING_BYTES = 8;

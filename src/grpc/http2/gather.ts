@@ -2,8 +2,8 @@
  * Collects a known number of bytes that arrive in pieces, in one growing array. Never quadratic, and never holds much more than what came:
  * a peer that announces a large size and sends little costs little.
  */
-import { assert } from "../../base/assert.js";
-import { giveBack, takeBuffer } from "./spares.js";
+import { assert } from "../../base/assert.ts";
+import { giveBack, takeBuffer } from "./spares.ts";
 
 /** The first array is at least this large. */
 const BYTES_MIN = 4096;

@@ -3,8 +3,8 @@
  * stay what the peer thinks it is. Must never hold or produce more than the list limit says, and must never let an invalid name or value out.
  */
 
-import { DynamicTable, ENTRY_OVERHEAD, STATIC_TABLE, TABLE_BYTES_DEFAULT } from "./hpack-table.js";
-import { huffmanDecode } from "./huffman.js";
+import { DynamicTable, ENTRY_OVERHEAD, STATIC_TABLE, TABLE_BYTES_DEFAULT } from "./hpack-table.ts";
+import { huffmanDecode } from "./huffman.ts";
 
 /** Thrown on a block that cannot be decoded: the connection's state is lost with it (COMPRESSION_ERROR). */
 export class HpackError extends Error {

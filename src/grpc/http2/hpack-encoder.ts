@@ -3,9 +3,9 @@
  * bytes; everything else is sent literally and never pushes them out. Blocks must be sent in the order in which they were encoded.
  */
 
-import type { HeaderFields } from "./hpack-decoder.js";
-import { DynamicTable, ENTRY_OVERHEAD, STATIC_TABLE, TABLE_BYTES_DEFAULT } from "./hpack-table.js";
-import { huffmanEncode, huffmanLength } from "./huffman.js";
+import type { HeaderFields } from "./hpack-decoder.ts";
+import { DynamicTable, ENTRY_OVERHEAD, STATIC_TABLE, TABLE_BYTES_DEFAULT } from "./hpack-table.ts";
+import { huffmanEncode, huffmanLength } from "./huffman.ts";
 
 const INDEXED_NAMES: ReadonlySet<string> = new Set([
   ":authority",

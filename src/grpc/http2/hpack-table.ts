@@ -2,7 +2,7 @@
  * The two tables of HPACK: the static one (RFC 7541, appendix A), and the dynamic one that encoder and decoder of a connection keep alike.
  * The dynamic table must never hold more than its size says: it is what a peer can make us remember.
  */
-import { assert } from "../../base/assert.js";
+import { assert } from "../../base/assert.ts";
 
 /** Name and value by index minus one. */
 export const STATIC_TABLE: ReadonlyArray<readonly [name: string, value: string]> = [

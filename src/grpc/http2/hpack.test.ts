@@ -4,10 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fc } from "../../base/testing/fast-check.js";
-import { HpackDecoder, HpackError } from "./hpack-decoder.js";
-import { HpackEncoder, RepeatedBlock } from "./hpack-encoder.js";
-import { huffmanDecode, huffmanEncode, huffmanLength } from "./huffman.js";
+import { fc } from "../../base/testing/fast-check.ts";
+import { HpackDecoder, HpackError } from "./hpack-decoder.ts";
+import { HpackEncoder, RepeatedBlock } from "./hpack-encoder.ts";
+import { huffmanDecode, huffmanEncode, huffmanLength } from "./huffman.ts";
 
 const FIRST = [":method", "GET", ":scheme", "http", ":path", "/", ":authority", "www.example.com"];
 const SECOND = [...FIRST, "cache-control", "no-cache"];

@@ -2,7 +2,7 @@
  * The Huffman code of HPACK (RFC 7541, appendix B), both ways. The code is canonical, so the lengths below are all of it; the decoder
  * walks a table of (tree node, four bits) and must reject what the RFC calls an error: EOS inside, or padding that is not all ones.
  */
-import { assert } from "../../base/assert.js";
+import { assert } from "../../base/assert.ts";
 
 /** Code length in bits of the symbols 0 to 255, then of EOS (RFC 7541, appendix B). */
 const CODE_LENGTHS: readonly number[] = [

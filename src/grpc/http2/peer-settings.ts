@@ -1,5 +1,5 @@
 /** The peer's SETTINGS: reading and checking the payload (RFC 9113 §6.5). No state. */
-import { ERROR, FRAME_BYTES_DEFAULT, FRAME_BYTES_LAST, readU32, SETTING, WINDOW_MAX } from "./frames.js";
+import { ERROR, FRAME_BYTES_DEFAULT, FRAME_BYTES_LAST, readU32, SETTING, WINDOW_MAX } from "./frames.ts";
 
 /** A violation that ends the connection with `code`. */
 export interface ConnectionFault {

@@ -1,16 +1,16 @@
 /** The small pure parts, each by table or property: gathering, sniffing, flood budgets, output. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { concatBytes } from "../../base/bytes.js";
-import { fc } from "../../base/testing/fast-check.js";
-import { CONTROL_BUDGET, FloodGuard } from "./flood-guard.js";
-import { FrameReader } from "./frame-reader.js";
-import { encodeFrame, FRAME_HEADER_BYTES, PREFACE } from "./frames.js";
-import { Gather } from "./gather.js";
-import { Output, REFERENCE_BYTES_MIN } from "./output.js";
-import { SendQueue } from "./sender.js";
-import { sniffProtocol } from "./sniff.js";
-import { giveBack, takeBuffer } from "./spares.js";
+import { concatBytes } from "../../base/bytes.ts";
+import { fc } from "../../base/testing/fast-check.ts";
+import { CONTROL_BUDGET, FloodGuard } from "./flood-guard.ts";
+import { FrameReader } from "./frame-reader.ts";
+import { encodeFrame, FRAME_HEADER_BYTES, PREFACE } from "./frames.ts";
+import { Gather } from "./gather.ts";
+import { Output, REFERENCE_BYTES_MIN } from "./output.ts";
+import { SendQueue } from "./sender.ts";
+import { sniffProtocol } from "./sniff.ts";
+import { giveBack, takeBuffer } from "./spares.ts";
 
 test("a gather holds little more than came, whatever was announced", () => {
   const gather = new Gather();

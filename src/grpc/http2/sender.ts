@@ -3,9 +3,9 @@
  * Must never send a byte beyond a window, and must never let one stream that cannot go on keep others waiting.
  */
 
-import { assert, present } from "../../base/assert.js";
-import { EMPTY_BYTES } from "../../base/bytes.js";
-import { MESSAGE_PREFIX_BYTES, messagePrefix } from "../../base/message-prefix.js";
+import { assert, present } from "../../base/assert.ts";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { MESSAGE_PREFIX_BYTES, messagePrefix } from "../../base/message-prefix.ts";
 import {
   copySmall,
   FLAG,
@@ -16,8 +16,8 @@ import {
   WINDOW_MAX,
   writeFrameHeader,
   writeU32,
-} from "./frames.js";
-import { type Output, type OutputOwner, REFERENCE_BYTES_MIN } from "./output.js";
+} from "./frames.ts";
+import { type Output, type OutputOwner, REFERENCE_BYTES_MIN } from "./output.ts";
 
 /** With this much waiting to be written, DATA stays in its stream's queue: otherwise a slow socket's output would keep growing. */
 export const OUTPUT_BYTES_HIGH = 1024 * 1024;

@@ -4,15 +4,15 @@
  * but through its port, and must never throw on what a peer sent: a violation ends the connection with the error code of the RFC.
  */
 
-import { CONTROL_BUDGET, DISTRUSTED_SHARE, FloodGuard, OVERSIZED_HEADERS_COST, RESET_BUDGET, SETTINGS_COST } from "./flood-guard.js";
-import { FrameReader, type FrameSink, frameFlags, frameStream, frameType } from "./frame-reader.js";
-import { FrameWriter, PING_BYTES } from "./frame-writer.js";
-import { ERROR, encodeSettings, FLAG, FRAME, FRAME_HEADER_BYTES, readU31, readU32, SETTING, WINDOW_DEFAULT, WINDOW_MAX } from "./frames.js";
-import { type HeaderFields, HpackDecoder, HpackError } from "./hpack-decoder.js";
-import { Output, type OutputOwner } from "./output.js";
-import { readSettings } from "./peer-settings.js";
-import { Sender, type SendQueue } from "./sender.js";
-import { unpooled } from "./unpooled.js";
+import { CONTROL_BUDGET, DISTRUSTED_SHARE, FloodGuard, OVERSIZED_HEADERS_COST, RESET_BUDGET, SETTINGS_COST } from "./flood-guard.ts";
+import { FrameReader, type FrameSink, frameFlags, frameStream, frameType } from "./frame-reader.ts";
+import { FrameWriter, PING_BYTES } from "./frame-writer.ts";
+import { ERROR, encodeSettings, FLAG, FRAME, FRAME_HEADER_BYTES, readU31, readU32, SETTING, WINDOW_DEFAULT, WINDOW_MAX } from "./frames.ts";
+import { type HeaderFields, HpackDecoder, HpackError } from "./hpack-decoder.ts";
+import { Output, type OutputOwner } from "./output.ts";
+import { readSettings } from "./peer-settings.ts";
+import { Sender, type SendQueue } from "./sender.ts";
+import { unpooled } from "./unpooled.ts";
 
 const NOT_HTTP2 = "it does not speak HTTP/2: it is not Synod or etcd, or it needs TLS";
 

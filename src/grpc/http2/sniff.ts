@@ -1,5 +1,5 @@
 /** Detects a connection's protocol from its first bytes. */
-import { PREFACE } from "./frames.js";
+import { PREFACE } from "./frames.ts";
 
 /** "more": further bytes are needed to tell. */
 export type Protocol = "http2" | "tls" | "other" | "more";

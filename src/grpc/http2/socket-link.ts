@@ -3,8 +3,8 @@
  * Works the same over TCP and TLS. Must never write while a write is under way.
  */
 import type { Socket } from "node:net";
-import type { Session, SessionPort } from "./session.js";
-import { readChunks } from "./socket-reads.js";
+import type { Session, SessionPort } from "./session.ts";
+import { readChunks } from "./socket-reads.ts";
 
 /** The kernel checks whether a silent peer's machine is still there after this long. */
 const KEEP_ALIVE_MS = 30_000;

@@ -7,7 +7,7 @@ import { PassThrough } from "node:stream";
 import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import tls from "node:tls";
-import { readChunks } from "./socket-reads.js";
+import { readChunks } from "./socket-reads.ts";
 
 const SENT = randomBytes(2_000_000);
 const psk = randomBytes(32);

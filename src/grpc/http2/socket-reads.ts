@@ -3,7 +3,7 @@
  * V8 collect the whole heap after every few hundred messages.
  */
 import type { Socket } from "node:net";
-import { assert } from "../../base/assert.js";
+import { assert } from "../../base/assert.ts";
 
 /** As much as Node reads at a time. */
 const shared = Buffer.allocUnsafeSlow(64 * 1024);

@@ -1,11 +1,11 @@
 /** Calls on a real port, counted by method and by the status of their end, and the time that they took. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { connect } from "../client.js";
-import { GrpcServer } from "../server.js";
-import { testServices } from "../testing/services.js";
-import { CallCounts, CallTimes, HANDLING_BOUNDS_US } from "./call-counts.js";
-import { GRPC_STATUS } from "./status.js";
+import { connect } from "../client.ts";
+import { GrpcServer } from "../server.ts";
+import { testServices } from "../testing/services.ts";
+import { CallCounts, CallTimes, HANDLING_BOUNDS_US } from "./call-counts.ts";
+import { GRPC_STATUS } from "./status.ts";
 
 const nothing = (): void => {};
 

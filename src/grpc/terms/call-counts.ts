@@ -1,5 +1,5 @@
 /** How many calls of each method began, and how they ended: for monitoring. Unless calls are timed, one costs two additions. */
-import { GRPC_STATUS, type GrpcStatus } from "./status.js";
+import { GRPC_STATUS, type GrpcStatus } from "./status.ts";
 
 /** The upper bounds of etcd's buckets, which queries name. Microseconds. */
 export const HANDLING_BOUNDS_US = [5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000, Number.POSITIVE_INFINITY].map((ms) => ms * 1000);

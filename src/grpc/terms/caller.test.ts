@@ -1,7 +1,7 @@
 /** The caller, as read from the address that Node gives for the other end of a socket. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { callerOf, originOf } from "./caller.js";
+import { callerOf, originOf } from "./caller.ts";
 
 test("a caller has an address for people, and is of this machine where that is a loopback address", () => {
   const table: readonly (readonly [string | undefined, string, boolean])[] = [

@@ -3,8 +3,8 @@
  * base64 on the wire. Must never let a reserved header (`grpc-…`, `:…`, content-type) through in either direction.
  */
 
-import { assert } from "../../base/assert.js";
-import { fromBase64, toBase64 } from "../../base/base64.js";
+import { assert } from "../../base/assert.ts";
+import { fromBase64, toBase64 } from "../../base/base64.ts";
 
 /** Text for ordinary names, bytes for names ending in `-bin`. */
 export type MetadataValue = string | Uint8Array;

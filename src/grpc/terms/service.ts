@@ -3,12 +3,12 @@
  * Nothing here knows HTTP/2 frames; nothing here may know keys or ballots.
  */
 
-import type { CallCounts } from "./call-counts.js";
-import type { Caller } from "./caller.js";
-import type { GrpcLimits } from "./limits.js";
-import type { Metadata } from "./metadata.js";
-import type { SharedIntake } from "./shared-intake.js";
-import type { GrpcStatus } from "./status.js";
+import type { CallCounts } from "./call-counts.ts";
+import type { Caller } from "./caller.ts";
+import type { GrpcLimits } from "./limits.ts";
+import type { Metadata } from "./metadata.ts";
+import type { SharedIntake } from "./shared-intake.ts";
+import type { GrpcStatus } from "./status.ts";
 
 /** Why a call ended before its handler did: the client cancelled it, its deadline passed, or its connection is gone. */
 export type CancelReason = "cancelled" | "deadline" | "disconnected";

@@ -1,8 +1,8 @@
 /** The intakes of three connections that share room for one large request, on a clock moved by hand. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { Intake, SHARED_WAIT_MS_MAX } from "../intake.js";
-import { SHARE_MS, SharedIntake } from "./shared-intake.js";
+import { Intake, SHARED_WAIT_MS_MAX } from "../intake.ts";
+import { SHARE_MS, SharedIntake } from "./shared-intake.ts";
 
 const LARGE = 100_000;
 

@@ -2,7 +2,7 @@
  * gRPC status codes, and the text form of a status message on the wire (percent-encoded UTF-8).
  * Must never throw on what a peer sent: a message that does not decode is shown as it came.
  */
-import { utf8Decode, utf8Encode } from "../../base/utf8.js";
+import { utf8Decode, utf8Encode } from "../../base/utf8.ts";
 
 /** The codes of the gRPC specification by name. */
 export const GRPC_STATUS = {

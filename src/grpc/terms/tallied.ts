@@ -1,4 +1,4 @@
-import type { Outflow, Tally } from "./service.js";
+import type { Outflow, Tally } from "./service.ts";
 
 /** The same outflow, whose pieces are counted as they leave. */
 export function tallied(outflow: Outflow, tally: Tally | undefined): Outflow {

@@ -1,8 +1,8 @@
 /** The services that tests of the gRPC layer call: one of each kind, and unary handlers that answer late or never. */
 
-import type { GrpcLimits } from "../terms/limits.js";
-import type { CancelReason, GrpcServices, Responder, ServerStream } from "../terms/service.js";
-import { GRPC_STATUS } from "../terms/status.js";
+import type { GrpcLimits } from "../terms/limits.ts";
+import type { CancelReason, GrpcServices, Responder, ServerStream } from "../terms/service.ts";
+import { GRPC_STATUS } from "../terms/status.ts";
 
 /** The handlers' observations, for the test to check. */
 export interface ServiceLog {

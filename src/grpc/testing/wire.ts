@@ -3,18 +3,18 @@
  */
 
 import { constants, crc32, deflateRawSync, gzipSync } from "node:zlib";
-import { assert } from "../../base/assert.js";
-import { concatBytes } from "../../base/bytes.js";
-import { messagePrefix } from "../../base/message-prefix.js";
-import type { PortServices } from "../http-stream.js";
-import { encodeFrame, encodeSettings, FLAG, FRAME, FRAME_HEADER_BYTES, readU24, readU31, readU32, writeU32 } from "../http2/frames.js";
-import { HpackDecoder } from "../http2/hpack-decoder.js";
-import { HpackEncoder } from "../http2/hpack-encoder.js";
-import type { SessionPort } from "../http2/session.js";
-import { DEFAULT_LIMITS } from "../limits.js";
-import { ServerConnection } from "../server-connection.js";
-import { callerOf } from "../terms/caller.js";
-import type { GrpcLimits } from "../terms/limits.js";
+import { assert } from "../../base/assert.ts";
+import { concatBytes } from "../../base/bytes.ts";
+import { messagePrefix } from "../../base/message-prefix.ts";
+import type { PortServices } from "../http-stream.ts";
+import { encodeFrame, encodeSettings, FLAG, FRAME, FRAME_HEADER_BYTES, readU24, readU31, readU32, writeU32 } from "../http2/frames.ts";
+import { HpackDecoder } from "../http2/hpack-decoder.ts";
+import { HpackEncoder } from "../http2/hpack-encoder.ts";
+import type { SessionPort } from "../http2/session.ts";
+import { DEFAULT_LIMITS } from "../limits.ts";
+import { ServerConnection } from "../server-connection.ts";
+import { callerOf } from "../terms/caller.ts";
+import type { GrpcLimits } from "../terms/limits.ts";
 
 /** A frame that came out, header blocks decoded. */
 export interface SeenFrame {

@@ -3,7 +3,7 @@
  * an issuing authority, and that root would admit its other authorities too. Node's `allowPartialTrustChain` has no effect on servers.
  */
 import { X509Certificate } from "node:crypto";
-import { PEM_CERTIFICATE } from "./chain.js";
+import { PEM_CERTIFICATE } from "./chain.ts";
 
 /** The extended key usages that allow a caller: clientAuth, and any. */
 const CALLER_USAGES = ["1.3.6.1.5.5.7.3.2", "2.5.29.37.0"];

@@ -1,7 +1,7 @@
 /** What one certificate says. Node reads most of it; the fields that it does not show are picked from the DER that it has parsed. */
 import type { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
-import { BOOLEAN, check, INTEGER, inside, type Value, valuesIn } from "./der.js";
+import { BOOLEAN, check, INTEGER, inside, type Value, valuesIn } from "./der.ts";
 
 /** The extensions that verification knows, by their object identifiers in hex. */
 export const EXTENSION = {

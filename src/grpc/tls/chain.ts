@@ -7,10 +7,10 @@
  */
 import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
-import { EXTENSION, type Fields, fieldsOf, itemsOf, onceEach, pathLengthOf } from "./certificate.js";
-import { valuesIn } from "./der.js";
-import { certificateFlaw, type HandshakeProblem, otherProblem } from "./reasons.js";
-import { idOf, type Revoked } from "./revocation.js";
+import { EXTENSION, type Fields, fieldsOf, itemsOf, onceEach, pathLengthOf } from "./certificate.ts";
+import { valuesIn } from "./der.ts";
+import { certificateFlaw, type HandshakeProblem, otherProblem } from "./reasons.ts";
+import { idOf, type Revoked } from "./revocation.ts";
 
 export const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 

@@ -4,8 +4,8 @@ import { readFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
 import tls from "node:tls";
-import { openSocket, type Security } from "./client.js";
-import { secretOf } from "./secret.js";
+import { openSocket, type Security } from "./client.ts";
+import { secretOf } from "./secret.ts";
 
 const pem = (name: string) => readFileSync(new URL(`../../../../src/grpc/testdata/${name}.pem`, import.meta.url), "utf8");
 

@@ -2,13 +2,13 @@
 import type { X509Certificate } from "node:crypto";
 import { createConnection, isIP, type Socket, type TcpNetConnectOpts } from "node:net";
 import type { SecureContext, SecureContextOptions, TLSSocket } from "node:tls";
-import { isLoopback, socketPathOf } from "../../base/address.js";
-import { commonNameOf, hostNamesOf, namesHost } from "./certificate.js";
-import { certificatesIn, shownOn, verify } from "./chain.js";
-import { ciphersOf, type TlsPolicy, USUAL_POLICY } from "./policy.js";
-import { CLOSED_EARLY, type HandshakeProblem, handshakeProblem, ofItsCertificate, otherProblem, REFUSED } from "./reasons.js";
-import type { Revoked } from "./revocation.js";
-import { commonSecret, differentSecrets, hintOf, SECRET_CIPHER, type Secret } from "./secret.js";
+import { isLoopback, socketPathOf } from "../../base/address.ts";
+import { commonNameOf, hostNamesOf, namesHost } from "./certificate.ts";
+import { certificatesIn, shownOn, verify } from "./chain.ts";
+import { ciphersOf, type TlsPolicy, USUAL_POLICY } from "./policy.ts";
+import { CLOSED_EARLY, type HandshakeProblem, handshakeProblem, ofItsCertificate, otherProblem, REFUSED } from "./reasons.ts";
+import type { Revoked } from "./revocation.ts";
+import { commonSecret, differentSecrets, hintOf, SECRET_CIPHER, type Secret } from "./secret.ts";
 
 /** A certificate and its private key, as PEM text. */
 export type KeyPair = { readonly cert: string; readonly key: string };

@@ -1,8 +1,8 @@
 /** How many handshakes an address gets, with time told by the test. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { DEFAULT_LIMITS } from "../limits.js";
-import { HandshakePace } from "./handshake-pace.js";
+import { DEFAULT_LIMITS } from "../limits.ts";
+import { HandshakePace } from "./handshake-pace.ts";
 
 test("an address begins some handshakes at once, waits for more, and is turned away for too many; others do not wait", () => {
   const pace = new HandshakePace({ handshakesAtOnce: 3, handshakesPerSecond: 0.25 });

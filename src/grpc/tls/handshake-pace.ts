@@ -3,8 +3,8 @@
  * so an address that asks for many has to wait, and for too many is turned away. Other addresses must not wait for it.
  */
 
-import { MILLIS_A_SECOND } from "../../base/time.js";
-import type { HandshakeLimits } from "../terms/limits.js";
+import { MILLIS_A_SECOND } from "../../base/time.ts";
+import type { HandshakeLimits } from "../terms/limits.ts";
 
 /** A caller that would wait longer has given up by then: this is the connect timeout of gRPC's clients. */
 const WAIT_MS_MAX = 20_000;

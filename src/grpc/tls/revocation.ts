@@ -4,9 +4,9 @@
  */
 
 import type { X509Certificate } from "node:crypto";
-import { zeroBytesNote } from "../../base/encoding.js";
-import { type Hash64, hashOfWords, hashWords } from "../../base/hash64.js";
-import { check, eachValueIn, INTEGER, inside, SEQUENCE, type Value, valuesIn } from "./der.js";
+import { zeroBytesNote } from "../../base/encoding.ts";
+import { type Hash64, hashOfWords, hashWords } from "../../base/hash64.ts";
+import { check, eachValueIn, INTEGER, inside, SEQUENCE, type Value, valuesIn } from "./der.ts";
 
 const PEM_LIST = /-----BEGIN X509 CRL-----([^-]+)-----END X509 CRL-----/g;
 const [UTC_TIME, GENERALIZED_TIME] = [0x17, 0x18];

@@ -3,8 +3,8 @@
  * two. Reads their text and compares fingerprints; must never put a key itself into a text or onto a wire.
  */
 
-import { zeroBytesNote } from "../../base/encoding.js";
-import type { Secret } from "../terms/caller.js";
+import { zeroBytesNote } from "../../base/encoding.ts";
+import type { Secret } from "../terms/caller.ts";
 
 export type { Secret };
 

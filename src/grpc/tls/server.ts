@@ -5,16 +5,16 @@
 import { constants, type X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { createServer, type Server, type TLSSocket, type TlsOptions } from "node:tls";
-import { type Caller, callerOf } from "../terms/caller.js";
-import { SOCKET_BYTES_HIGH } from "../terms/limits.js";
-import { anchorsOf } from "./anchors.js";
-import { commonNameOf, namesHost } from "./certificate.js";
-import { type Chain, certificatesIn, descendsFrom, shownOn, verify } from "./chain.js";
-import { isForHost, type KeyPair } from "./client.js";
-import { ciphersOf, type TlsPolicy, USUAL_POLICY } from "./policy.js";
-import { handshakeProblem } from "./reasons.js";
-import { idOf, type Revoked } from "./revocation.js";
-import { differentSecrets, hintOf, SECRET_CIPHER, type Secret } from "./secret.js";
+import { type Caller, callerOf } from "../terms/caller.ts";
+import { SOCKET_BYTES_HIGH } from "../terms/limits.ts";
+import { anchorsOf } from "./anchors.ts";
+import { commonNameOf, namesHost } from "./certificate.ts";
+import { type Chain, certificatesIn, descendsFrom, shownOn, verify } from "./chain.ts";
+import { isForHost, type KeyPair } from "./client.ts";
+import { ciphersOf, type TlsPolicy, USUAL_POLICY } from "./policy.ts";
+import { handshakeProblem } from "./reasons.ts";
+import { idOf, type Revoked } from "./revocation.ts";
+import { differentSecrets, hintOf, SECRET_CIPHER, type Secret } from "./secret.ts";
 
 export type TlsServerOptions = {
   /** Callers that know one of them prove it by the handshake. */

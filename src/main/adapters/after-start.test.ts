@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { shrinkHeap } from "../../base/native.js";
-import { onceQuiet, shrinkSmallHeap } from "./after-start.js";
+import { shrinkHeap } from "../../base/native.ts";
+import { onceQuiet, shrinkSmallHeap } from "./after-start.ts";
 
 const MIB = 1024 * 1024;
 

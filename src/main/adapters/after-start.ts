@@ -1,6 +1,6 @@
 /** Work that a long-running command does once after its start. It stops the process for some milliseconds, so it waits for a quiet time. */
-import { shrinkHeap } from "../../base/native.js";
-import { heapUse } from "./heap-growth.js";
+import { shrinkHeap } from "../../base/native.ts";
+import { heapUse } from "./heap-growth.ts";
 
 const LOOK_MS = 5000;
 /** Of one core. The start of a small server takes less, so its first look finds it quiet. */

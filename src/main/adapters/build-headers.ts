@@ -1,6 +1,6 @@
 /** A server's build in the headers of its streams to other servers (PROTOCOL §4.10). Servers that do not know them ignore them. */
-import { type Build, LEVEL_MIN } from "../../base/levels.js";
-import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
+import { type Build, LEVEL_MIN } from "../../base/levels.ts";
+import { type Metadata, metadataGet } from "../../grpc/terms/metadata.ts";
 
 const VERSION = "synod-version";
 const LEVEL_MAX = "synod-level-max";

@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { mock, test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { Collector } from "./collector.js";
+import { Collector } from "./collector.ts";
 
 const MIB = 1024 * 1024;
 

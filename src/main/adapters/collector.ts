@@ -3,9 +3,9 @@
  * and requests, replies, snapshots and replays all leave such arrays. Long answers in JSON leave as much text on the heap.
  */
 import { getHeapStatistics } from "node:v8";
-import { collectGarbage, promptCollection } from "../../base/native.js";
-import type { MemoryLimit } from "../../core/ports/memory-limit.js";
-import { heapUse } from "./heap-growth.js";
+import { collectGarbage, promptCollection } from "../../base/native.ts";
+import type { MemoryLimit } from "../../core/ports/memory-limit.ts";
+import { heapUse } from "./heap-growth.ts";
 
 const MIB = 1024 * 1024;
 

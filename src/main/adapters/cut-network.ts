@@ -3,9 +3,9 @@
  * It must never change or delay other messages.
  */
 
-import type { LinkFlow, PeerEvents, PeerNetwork } from "../../core/ports/peer-network.js";
-import type { Address } from "../../paxos/terms/ids.js";
-import type { Header, Message } from "../../paxos/terms/message.js";
+import type { LinkFlow, PeerEvents, PeerNetwork } from "../../core/ports/peer-network.ts";
+import type { Address } from "../../paxos/terms/ids.ts";
+import type { Header, Message } from "../../paxos/terms/message.ts";
 
 export class CutNetwork implements PeerNetwork {
   private readonly inner: PeerNetwork;

@@ -4,12 +4,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { PeerEvents, PeerNetwork } from "../../core/ports/peer-network.js";
-import { type Address, address } from "../../paxos/terms/ids.js";
-import type { Header, Message } from "../../paxos/terms/message.js";
-import { CutNetwork } from "./cut-network.js";
-import { NodeFileSystem } from "./node-file-system.js";
-import { SlowDisk } from "./slow-disk.js";
+import type { PeerEvents, PeerNetwork } from "../../core/ports/peer-network.ts";
+import { type Address, address } from "../../paxos/terms/ids.ts";
+import type { Header, Message } from "../../paxos/terms/message.ts";
+import { CutNetwork } from "./cut-network.ts";
+import { NodeFileSystem } from "./node-file-system.ts";
+import { SlowDisk } from "./slow-disk.ts";
 
 const [a, b, c] = ["a:1", "b:1", "c:1"].map(address) as [Address, Address, Address];
 const header = {} as Header;

@@ -6,7 +6,7 @@
 import { constants } from "node:fs";
 import { type FileHandle, open, readdir, stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
-import { codeOf, messageOf } from "../../base/errors.js";
+import { codeOf, messageOf } from "../../base/errors.ts";
 
 /** NFS locks a file exclusively only if it is open for writing. */
 const FLAGS = constants.O_RDWR | constants.O_CREAT | constants.O_NOFOLLOW;

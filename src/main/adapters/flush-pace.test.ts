@@ -1,7 +1,7 @@
 /** When the log may be written on the main thread, by the times that flushes took. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { FlushPace, SHORT_FLUSH_MS, SHORT_WRITE_BYTES_MAX, SLOW_FLUSHES_MS_MAX } from "./flush-pace.js";
+import { FlushPace, SHORT_FLUSH_MS, SHORT_WRITE_BYTES_MAX, SLOW_FLUSHES_MS_MAX } from "./flush-pace.ts";
 
 function allowsAfter(...times: number[]): boolean {
   const pace = new FlushPace();

@@ -1,14 +1,14 @@
 /** How the ends of gRPC calls and connections are reported to a link. The test plays the connection. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { TestClock } from "../../../sim/testing/test-clock.js";
-import { present } from "../../base/assert.js";
-import type { Channel, ChannelEvents, ClientStream, ClientStreamEvents } from "../../grpc/channel.js";
-import { TOO_SLOW, UNREACHED } from "../../grpc/client.js";
-import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
-import { REFUSED } from "../../grpc/tls/reasons.js";
-import { address } from "../../paxos/terms/ids.js";
-import { exchangeHandler, grpcPeerTransport, STRAY_END_MS } from "./grpc-peer-transport.js";
+import { TestClock } from "../../../sim/testing/test-clock.ts";
+import { present } from "../../base/assert.ts";
+import type { Channel, ChannelEvents, ClientStream, ClientStreamEvents } from "../../grpc/channel.ts";
+import { TOO_SLOW, UNREACHED } from "../../grpc/client.ts";
+import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.ts";
+import { REFUSED } from "../../grpc/tls/reasons.ts";
+import { address } from "../../paxos/terms/ids.ts";
+import { exchangeHandler, grpcPeerTransport, STRAY_END_MS } from "./grpc-peer-transport.ts";
 
 function dial() {
   const clock = new TestClock();

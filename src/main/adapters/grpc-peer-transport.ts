@@ -1,21 +1,21 @@
 /** The streams between servers as calls of MultiPaxos.Exchange over gRPC. */
 import { isIP } from "node:net";
-import { splitAddress } from "../../base/address.js";
-import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
-import type { Build } from "../../base/levels.js";
-import type { Call, PeerLinks } from "../../core/links/peer-links.js";
-import type { Clock } from "../../core/ports/clock.js";
-import type { Dial, OutboundStream, PeerFrame, PeerTransport, StreamEnd, StreamEvents } from "../../core/ports/peer-transport.js";
-import type { CallStatus, Channel, ChannelEvents, ClientStream, ConnectOptions } from "../../grpc/channel.js";
-import { connect, TOO_SLOW, UNREACHED } from "../../grpc/client.js";
-import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
-import type { ServerStream, StreamHandler } from "../../grpc/terms/service.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import type { Security } from "../../grpc/tls/client.js";
-import { isRefusedProof, REFUSED } from "../../grpc/tls/reasons.js";
-import { buildHeaders, buildInHeaders } from "./build-headers.js";
-import type { LookUp } from "./name-lookup.js";
-import { decodePeerFrame, encodePeerFrame, PieceJoiner, piecesOf } from "./peer-frame.js";
+import { splitAddress } from "../../base/address.ts";
+import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.ts";
+import type { Build } from "../../base/levels.ts";
+import type { Call, PeerLinks } from "../../core/links/peer-links.ts";
+import type { Clock } from "../../core/ports/clock.ts";
+import type { Dial, OutboundStream, PeerFrame, PeerTransport, StreamEnd, StreamEvents } from "../../core/ports/peer-transport.ts";
+import type { CallStatus, Channel, ChannelEvents, ClientStream, ConnectOptions } from "../../grpc/channel.ts";
+import { connect, TOO_SLOW, UNREACHED } from "../../grpc/client.ts";
+import { type Metadata, metadataGet } from "../../grpc/terms/metadata.ts";
+import type { ServerStream, StreamHandler } from "../../grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import type { Security } from "../../grpc/tls/client.ts";
+import { isRefusedProof, REFUSED } from "../../grpc/tls/reasons.ts";
+import { buildHeaders, buildInHeaders } from "./build-headers.ts";
+import type { LookUp } from "./name-lookup.ts";
+import { decodePeerFrame, encodePeerFrame, PieceJoiner, piecesOf } from "./peer-frame.ts";
 
 export const EXCHANGE_PATH = "/keyvaluestore.MultiPaxos/Exchange";
 /** The largest frame between servers: a batch or a snapshot chunk of 4 MiB, and what is around it. Larger batches go in pieces. */

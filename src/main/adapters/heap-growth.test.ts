@@ -1,7 +1,7 @@
 /** When `collectAsHeapGrows` collects: on a heap and a clock that the test controls. */
 import { deepEqual } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { collectAsHeapGrows } from "./heap-growth.js";
+import { collectAsHeapGrows } from "./heap-growth.ts";
 
 const MIB = 1024 * 1024;
 const LOOK_MS = 60_000;

@@ -2,7 +2,7 @@
  * Keeps the garbage of a long-running process in proportion to what lives. bin/synod lets V8 put off full collections until the heap has
  * 256 MiB, which saves a fifth of the CPU time at saturation. Under a light load that takes hours, and dropped arrays wait as long.
  */
-import { promptCollection } from "../../base/native.js";
+import { promptCollection } from "../../base/native.ts";
 
 /** A light load leaves a few MiB of garbage in this time. Under a heavy one, a collection at every second look costs next to nothing. */
 const LOOK_MS = 60_000;

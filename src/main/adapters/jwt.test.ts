@@ -2,7 +2,7 @@ import { deepEqual, equal, rejects } from "node:assert/strict";
 import { generateKeyPairSync, type KeyObject } from "node:crypto";
 import { test } from "node:test";
 import { SignJWT, UnsecuredJWT } from "jose";
-import { Jwt } from "./jwt.js";
+import { Jwt } from "./jwt.ts";
 
 const pem = ({ privateKey, publicKey }: Record<"privateKey" | "publicKey", KeyObject>) => ({
   privateKey: Buffer.from(privateKey.export({ type: "pkcs8", format: "pem" })),

@@ -2,9 +2,9 @@
 
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject, scryptSync } from "node:crypto";
 import { errors, jwtVerify, SignJWT } from "jose";
-import { pemProblem } from "../../base/pem.js";
-import { MILLIS_A_SECOND } from "../../base/time.js";
-import type { Claims, TokenSigner, Verified } from "../../core/ports/crypto.js";
+import { pemProblem } from "../../base/pem.ts";
+import { MILLIS_A_SECOND } from "../../base/time.ts";
+import type { Claims, TokenSigner, Verified } from "../../core/ports/crypto.ts";
 
 /** The contents of the key files: PEM, or the secret itself for the HS methods. At least one is given. */
 export type JwtKeys = { readonly method: string; readonly privateKey: Buffer | null; readonly publicKey: Buffer | null };

@@ -1,9 +1,9 @@
 /** The file system in memory passes the tests of its port, and stores no zeros. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { writeAt } from "../../core/storage/directory/layout.js";
-import { fileSystemConformance } from "../../core/storage/testing/file-system-conformance.js";
-import { MemoryFileSystem } from "./memory-file-system.js";
+import { writeAt } from "../../core/storage/directory/layout.ts";
+import { fileSystemConformance } from "../../core/storage/testing/file-system-conformance.ts";
+import { MemoryFileSystem } from "./memory-file-system.ts";
 
 fileSystemConformance("memory", async () => ({ fileSystem: new MemoryFileSystem(), directory: "/data/one" }));
 

@@ -3,7 +3,7 @@
  * memory. It must never touch a disk or imitate a fault: the simulator has a disk for that.
  */
 import { basename, dirname } from "node:path/posix";
-import type { DirectoryLock, File, FileSystem, OpenOptions } from "../../core/ports/file.js";
+import type { DirectoryLock, File, FileSystem, OpenOptions } from "../../core/ports/file.ts";
 
 const PAGE_BYTES = 64 * 1024;
 const ZEROS = new Uint8Array(PAGE_BYTES);

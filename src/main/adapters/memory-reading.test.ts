@@ -1,6 +1,6 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { followMemory } from "./memory-reading.js";
+import { followMemory } from "./memory-reading.ts";
 
 /** What is seen of these limits, one each second. The machine had 1000 at the start, and 0 cannot be read. */
 function seen(setting: Parameters<typeof followMemory>[0], limits: readonly number[]): readonly number[] {

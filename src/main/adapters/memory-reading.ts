@@ -1,5 +1,5 @@
 /** The memory that a running server may use. Kubernetes, Docker and systemd can all change the limit of a running process. */
-import { machineMemoryBytes } from "../../grpc/machine-memory.js";
+import { machineMemoryBytes } from "../../grpc/machine-memory.ts";
 
 const READ_EVERY_MS = 1000;
 /** Smaller changes are left out. The memory of a virtual machine can drift, and each change reopens the streams to the peers. */

@@ -1,7 +1,7 @@
 /** Lookups with resolvers played by the test, and one in a real process. */
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
-import { inProcess, sharedLookUp } from "./name-lookup.js";
+import { inProcess, sharedLookUp } from "./name-lookup.ts";
 
 const FOUND = [{ address: "192.0.2.1", family: 4 }];
 

@@ -1,7 +1,7 @@
 /** The two clocks and the timers of the Node process. Nothing else in the product may ask for the time. */
 import { performance } from "node:perf_hooks";
-import { MICROS_A_MILLI } from "../../base/time.js";
-import type { Clock, TimerHandle } from "../../core/ports/clock.js";
+import { MICROS_A_MILLI } from "../../base/time.ts";
+import type { Clock, TimerHandle } from "../../core/ports/clock.ts";
 
 /** performance.now() reads CLOCK_MONOTONIC anew at each call (never the loop's cached time), in fractions of a millisecond. */
 export class NodeClock implements Clock {

@@ -2,8 +2,8 @@
 import { createHash, createHmac } from "node:crypto";
 import { once } from "node:events";
 import type { Worker } from "node:worker_threads";
-import type { Crypto } from "../../core/ports/crypto.js";
-import type { BcryptJob } from "./bcrypt-worker.js";
+import type { Crypto } from "../../core/ports/crypto.ts";
+import type { BcryptJob } from "./bcrypt-worker.ts";
 
 /** An idle thread ends after this, and gives back its 10 MB. */
 const IDLE_MS = 30_000;

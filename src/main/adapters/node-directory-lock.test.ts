@@ -7,15 +7,15 @@ import { Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import type { File, OpenOptions } from "../../core/ports/file.js";
-import { isDeleted, whileHeld } from "../../core/storage/directory/held-directory.js";
-import { openStorage } from "../../core/storage/storage.js";
-import type { StorageFailure } from "../../core/storage/storage-failure.js";
-import { ballot } from "../../paxos/terms/ballot.js";
-import { NodeClock } from "./node-clock.js";
-import { lockDirectory } from "./node-directory-lock.js";
-import { NodeFileSystem } from "./node-file-system.js";
-import { NodeRandom } from "./node-random.js";
+import type { File, OpenOptions } from "../../core/ports/file.ts";
+import { isDeleted, whileHeld } from "../../core/storage/directory/held-directory.ts";
+import { openStorage } from "../../core/storage/storage.ts";
+import type { StorageFailure } from "../../core/storage/storage-failure.ts";
+import { ballot } from "../../paxos/terms/ballot.ts";
+import { NodeClock } from "./node-clock.ts";
+import { lockDirectory } from "./node-directory-lock.ts";
+import { NodeFileSystem } from "./node-file-system.ts";
+import { NodeRandom } from "./node-random.ts";
 
 const skip = process.platform !== "linux" && "needs Linux";
 

@@ -14,9 +14,9 @@ import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { codeOf, isUnreadable } from "../../base/errors.js";
-import type { DirectoryLock } from "../../core/ports/file.js";
-import { type FileLock, isLocked, lockFile } from "./file-lock.js";
+import { codeOf, isUnreadable } from "../../base/errors.ts";
+import type { DirectoryLock } from "../../core/ports/file.ts";
+import { type FileLock, isLocked, lockFile } from "./file-lock.ts";
 
 /** Every release ignores the names that begin with "lock.". */
 const LOCK_FILE = "lock.file";

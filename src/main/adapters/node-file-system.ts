@@ -6,11 +6,11 @@ import * as fs from "node:fs";
 import * as fsPromises from "node:fs/promises";
 import { dirname } from "node:path";
 import { performance } from "node:perf_hooks";
-import { returnable } from "../../base/native.js";
-import type { DirectoryLock, File, FileSystem, OpenOptions } from "../../core/ports/file.js";
-import { FlushPace } from "./flush-pace.js";
-import { lockDirectory } from "./node-directory-lock.js";
-import type { Sha256Job } from "./sha256-worker.js";
+import { returnable } from "../../base/native.ts";
+import type { DirectoryLock, File, FileSystem, OpenOptions } from "../../core/ports/file.ts";
+import { FlushPace } from "./flush-pace.ts";
+import { lockDirectory } from "./node-directory-lock.ts";
+import type { Sha256Job } from "./sha256-worker.ts";
 
 const { O_RDONLY, O_RDWR, O_CREAT, O_EXCL, O_DSYNC } = fs.constants;
 /** Only the server's user may read the files, which hold clients' data and the secrets of their sessions. */

@@ -1,14 +1,14 @@
 /** Tests the hand-written PeerFrame codec against the generated code, and with malformed bytes. */
 import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { concatBytes, MalformedBytes } from "../../base/bytes.js";
-import { ZERO_HASH } from "../../base/hash64.js";
-import { encodeEnvelope } from "../../paxos/codec/message-codec.js";
-import { ballot } from "../../paxos/terms/ballot.js";
-import { commandsBatch } from "../../paxos/terms/batch.js";
-import { clusterId, NO_LINEAGE, replicaId, slot } from "../../paxos/terms/ids.js";
-import type { Header, Message } from "../../paxos/terms/message.js";
-import { decodePeerFrame, encodePeerFrame, encodePiece, PieceJoiner, piecesOf } from "./peer-frame.js";
+import { concatBytes, MalformedBytes } from "../../base/bytes.ts";
+import { ZERO_HASH } from "../../base/hash64.ts";
+import { encodeEnvelope } from "../../paxos/codec/message-codec.ts";
+import { ballot } from "../../paxos/terms/ballot.ts";
+import { commandsBatch } from "../../paxos/terms/batch.ts";
+import { clusterId, NO_LINEAGE, replicaId, slot } from "../../paxos/terms/ids.ts";
+import type { Header, Message } from "../../paxos/terms/message.ts";
+import { decodePeerFrame, encodePeerFrame, encodePiece, PieceJoiner, piecesOf } from "./peer-frame.ts";
 
 const HEADER: Header = { clusterId: clusterId(7n), lineage: NO_LINEAGE, from: replicaId(1), epoch: 1 };
 

@@ -1,12 +1,12 @@
 /** PeerFrame, the protobuf message around each protocol message between servers: one bytes field. By hand, since every batch passes here. */
-import { ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";
-import { bytesTag } from "../../base/field-reader.js";
-import { FieldWriter, fieldBytes } from "../../base/field-writer.js";
-import { uncleared } from "../../base/native.js";
-import type { PeerFrame } from "../../core/ports/peer-transport.js";
-import { encodeHead, tailOf } from "../../paxos/codec/message-codec.js";
-import { BATCH_PAYLOAD_MAX } from "../../paxos/terms/batch.js";
-import type { Header, Message } from "../../paxos/terms/message.js";
+import { ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.ts";
+import { bytesTag } from "../../base/field-reader.ts";
+import { FieldWriter, fieldBytes } from "../../base/field-writer.ts";
+import { uncleared } from "../../base/native.ts";
+import type { PeerFrame } from "../../core/ports/peer-transport.ts";
+import { encodeHead, tailOf } from "../../paxos/codec/message-codec.ts";
+import { BATCH_PAYLOAD_MAX } from "../../paxos/terms/batch.ts";
+import type { Header, Message } from "../../paxos/terms/message.ts";
 
 const PAYLOAD_FIELD = 1;
 const TAG = bytesTag(PAYLOAD_FIELD);

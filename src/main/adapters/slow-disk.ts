@@ -3,7 +3,7 @@
  * It must never say that something is on disk before it is.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import type { DirectoryLock, File, FileSystem, OpenOptions } from "../../core/ports/file.js";
+import type { DirectoryLock, File, FileSystem, OpenOptions } from "../../core/ports/file.ts";
 
 export class SlowDisk implements FileSystem {
   /** How much longer each sync takes. Milliseconds. */

@@ -3,12 +3,12 @@
  * the directory itself. Either way a plain file stands where etcd needs a folder, so that etcd cannot start there with an empty store.
  */
 
-import { codeOf } from "../../base/errors.js";
-import type { FileSystem } from "../../core/ports/file.js";
-import type { ServerConfig } from "../../core/server/terms/config.js";
-import { BALLAST_FILE, END_NOTE_FILE, writeAt } from "../../core/storage/directory/layout.js";
-import { failureOfPlace, StorageFailure, unlessDamaged } from "../../core/storage/storage-failure.js";
-import { DATA_DIR_PARENT, directoryNameOf } from "../settings/server-config.js";
+import { codeOf } from "../../base/errors.ts";
+import type { FileSystem } from "../../core/ports/file.ts";
+import type { ServerConfig } from "../../core/server/terms/config.ts";
+import { BALLAST_FILE, END_NOTE_FILE, writeAt } from "../../core/storage/directory/layout.ts";
+import { failureOfPlace, StorageFailure, unlessDamaged } from "../../core/storage/storage-failure.ts";
+import { DATA_DIR_PARENT, directoryNameOf } from "../settings/server-config.ts";
 
 export const MEMBER = "member";
 /** Shows that a flat directory has had the file `member`, so that a script that deletes it to wipe the server is noticed. */

@@ -4,10 +4,10 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { NodeFileSystem } from "../adapters/node-file-system.js";
-import { resolveServerConfig } from "../settings/server-config.js";
-import { readSources } from "../settings/sources/read-sources.js";
-import { openDisk } from "./disk.js";
+import { NodeFileSystem } from "../adapters/node-file-system.ts";
+import { resolveServerConfig } from "../settings/server-config.ts";
+import { readSources } from "../settings/sources/read-sources.ts";
+import { openDisk } from "./disk.ts";
 
 function directoryWith(t: TestContext, ...files: string[]): string {
   const directory = mkdtempSync(join(tmpdir(), "synod-disk-"));

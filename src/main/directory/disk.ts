@@ -1,23 +1,23 @@
 /** Opens the data directory of a server and finds out which server it belongs to. It must never start anything. */
 
-import type { FileSystem } from "../../core/ports/file.js";
-import type { MemoryLimit } from "../../core/ports/memory-limit.js";
-import { newestConfiguration, ownerOf } from "../../core/server/start/directory-checks.js";
-import { EarlyReplay, type EarlyReplayOptions } from "../../core/server/start/early-replay.js";
-import type { ServerConfig } from "../../core/server/terms/config.js";
-import { BLOCK_BYTES } from "../../core/storage/limits.js";
-import { openStorage, type Storage } from "../../core/storage/storage.js";
-import { failureOf, type StorageFailure } from "../../core/storage/storage-failure.js";
-import { UNASSIGNED } from "../../paxos/terms/ids.js";
-import { Collector } from "../adapters/collector.js";
-import { followMemory } from "../adapters/memory-reading.js";
-import { NodeClock } from "../adapters/node-clock.js";
-import { NodeRandom } from "../adapters/node-random.js";
-import { findStore, guard, refuseMistaken, refusePartial } from "./data-directory.js";
-import { takeEtcdData } from "./etcd-data.js";
-import { finishForcing, forceNewCluster, markUsed, USED_FILE } from "./force-new-cluster.js";
-import { refuseOldMembers } from "./old-members.js";
-import { type OtherClusters, openOtherClusters } from "./other-clusters.js";
+import type { FileSystem } from "../../core/ports/file.ts";
+import type { MemoryLimit } from "../../core/ports/memory-limit.ts";
+import { newestConfiguration, ownerOf } from "../../core/server/start/directory-checks.ts";
+import { EarlyReplay, type EarlyReplayOptions } from "../../core/server/start/early-replay.ts";
+import type { ServerConfig } from "../../core/server/terms/config.ts";
+import { BLOCK_BYTES } from "../../core/storage/limits.ts";
+import { openStorage, type Storage } from "../../core/storage/storage.ts";
+import { failureOf, type StorageFailure } from "../../core/storage/storage-failure.ts";
+import { UNASSIGNED } from "../../paxos/terms/ids.ts";
+import { Collector } from "../adapters/collector.ts";
+import { followMemory } from "../adapters/memory-reading.ts";
+import { NodeClock } from "../adapters/node-clock.ts";
+import { NodeRandom } from "../adapters/node-random.ts";
+import { findStore, guard, refuseMistaken, refusePartial } from "./data-directory.ts";
+import { takeEtcdData } from "./etcd-data.ts";
+import { finishForcing, forceNewCluster, markUsed, USED_FILE } from "./force-new-cluster.ts";
+import { refuseOldMembers } from "./old-members.ts";
+import { type OtherClusters, openOtherClusters } from "./other-clusters.ts";
 
 type OnProgress = EarlyReplayOptions["onProgress"];
 

@@ -4,16 +4,16 @@
  * log has.
  */
 
-import { lowestAddress } from "../../base/address.js";
-import type { RestoredMember } from "../../core/etcd-file/restored-log.js";
-import type { FileSystem } from "../../core/ports/file.js";
-import type { ServerConfig } from "../../core/server/terms/config.js";
-import { StorageFailure } from "../../core/storage/storage-failure.js";
-import { address } from "../../paxos/terms/ids.js";
-import { NodeClock } from "../adapters/node-clock.js";
-import { NodeRandom } from "../adapters/node-random.js";
-import { GUARDS_EXPECTED, guardMember, holdsStore, MEMBER, MOVED_TO_ETCD, namesIn } from "./data-directory.js";
-import { BUILT, OLD, replaceFiles } from "./force-new-cluster.js";
+import { lowestAddress } from "../../base/address.ts";
+import type { RestoredMember } from "../../core/etcd-file/restored-log.ts";
+import type { FileSystem } from "../../core/ports/file.ts";
+import type { ServerConfig } from "../../core/server/terms/config.ts";
+import { StorageFailure } from "../../core/storage/storage-failure.ts";
+import { address } from "../../paxos/terms/ids.ts";
+import { NodeClock } from "../adapters/node-clock.ts";
+import { NodeRandom } from "../adapters/node-random.ts";
+import { GUARDS_EXPECTED, guardMember, holdsStore, MEMBER, MOVED_TO_ETCD, namesIn } from "./data-directory.ts";
+import { BUILT, OLD, replaceFiles } from "./force-new-cluster.ts";
 
 const ETCD_FILE = /^db$|\.(snap|db|wal|tmp)$/;
 const FIRST_LOG = "0000000000000000-0000000000000000.wal";
@@ -65,8 +65,8 @@ export async function takeEtcdData(config: ServerConfig, fileSystem: FileSystem,
         "Nothing was changed. Move a running etcd with `synod migrate` (docs/etcd/migration.md), or its snapshot with `synod snapshot restore`.",
     });
   }
-  const { restoreFounder } = await import("../../core/offline/restored-founder.js");
-  const { NO_CHECKSUM } = await import("../../core/offline/etcd-snapshot.js");
+  const { restoreFounder } = await import("../../core/offline/restored-founder.ts");
+  const { NO_CHECKSUM } = await import("../../core/offline/etcd-snapshot.ts");
   const isListed = members.map(({ name, peerUrls }) => `${name}=${peerUrls}`).join() !== DEFAULT_LIST;
   const tools = { fileSystem, clock: new NodeClock(), random: new NodeRandom(), memoryBytesMax: config.maxMemoryBytes };
   // etcd's tool has verified the checksum, and cut it off.
@@ -87,7 +87,7 @@ function bumpOf({ bumpRevision, keepRevisions }: ServerConfig): number | undefin
 }
 
 async function readMembers(fileSystem: FileSystem, folder: string): Promise<readonly RestoredMember[] | undefined> {
-  const { restoredMembers } = await import("../../core/etcd-file/restored-log.js");
+  const { restoredMembers } = await import("../../core/etcd-file/restored-log.ts");
   const file = await fileSystem.open(`${folder}/${FIRST_LOG}`, { mode: "read", durable: false });
   return restoredMembers(await file.read(0, LOG_BYTES_MAX).finally(() => file.close()));
 }

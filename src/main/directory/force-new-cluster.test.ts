@@ -4,8 +4,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { NodeFileSystem } from "../adapters/node-file-system.js";
-import { finishForcing, replaceFiles } from "./force-new-cluster.js";
+import { NodeFileSystem } from "../adapters/node-file-system.ts";
+import { finishForcing, replaceFiles } from "./force-new-cluster.ts";
 
 const NAMES = ["synod-format", "wal-00000001.log"];
 /** Two files out, the next phase, two files and the folder of the old ones in. */

@@ -3,13 +3,13 @@
  * left in a manifest, and would then split the cluster that has grown again. The old files are kept.
  */
 import { mkdir, rm } from "node:fs/promises";
-import type { FileSystem } from "../../core/ports/file.js";
-import { whileHeld } from "../../core/storage/directory/held-directory.js";
-import { FORMAT_FILE, isOurs, listContent, removeIfThere } from "../../core/storage/directory/layout.js";
-import { StorageFailure } from "../../core/storage/storage-failure.js";
-import { address } from "../../paxos/terms/ids.js";
-import { NodeClock } from "../adapters/node-clock.js";
-import { NodeRandom } from "../adapters/node-random.js";
+import type { FileSystem } from "../../core/ports/file.ts";
+import { whileHeld } from "../../core/storage/directory/held-directory.ts";
+import { FORMAT_FILE, isOurs, listContent, removeIfThere } from "../../core/storage/directory/layout.ts";
+import { StorageFailure } from "../../core/storage/storage-failure.ts";
+import { address } from "../../paxos/terms/ids.ts";
+import { NodeClock } from "../adapters/node-clock.ts";
+import { NodeRandom } from "../adapters/node-random.ts";
 
 /** Exists while every start since the last one without the setting has had it. */
 export const USED_FILE = "force-new-cluster.used";
@@ -22,7 +22,7 @@ export const OLD = "before-force";
 
 /** Replaces the directory's files by those of a cluster of one at `owner`. Resolves to the report for the log. */
 export async function forceNewCluster(fileSystem: FileSystem, directory: string, owner: string, bump = 0): Promise<string> {
-  const { prepareRecovery, RecoveryRefused } = await import("../../core/offline/forced-recovery.js");
+  const { prepareRecovery, RecoveryRefused } = await import("../../core/offline/forced-recovery.ts");
   const { merged, skip, warnings } = await replaceFiles(fileSystem, directory, async (to, held) => {
     const tools = { bump: bump > 0 ? bump : undefined, fileSystem: held, clock: new NodeClock(), random: new NodeRandom() };
     const recovery = await prepareRecovery({ ...tools, from: [directory], to, address: address(owner), isAlone: true }).catch((error) => {

@@ -4,13 +4,13 @@
  */
 import { existsSync, readdirSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { isLoopback, splitAddress } from "../../base/address.js";
-import type { ServerConfig } from "../../core/server/terms/config.js";
-import { isInUse } from "../../terminal/input/path.js";
-import { hasData } from "../settings/has-data.js";
-import { SettingError } from "../settings/raw-settings.js";
-import { DATA_DIR_PARENT, directoryNameOf } from "../settings/server-config.js";
-import type { Sources } from "../settings/sources/read-sources.js";
+import { isLoopback, splitAddress } from "../../base/address.ts";
+import type { ServerConfig } from "../../core/server/terms/config.ts";
+import { isInUse } from "../../terminal/input/path.ts";
+import { hasData } from "../settings/has-data.ts";
+import { SettingError } from "../settings/raw-settings.ts";
+import { DATA_DIR_PARENT, directoryNameOf } from "../settings/server-config.ts";
+import type { Sources } from "../settings/sources/read-sources.ts";
 
 /** Throws `SettingError` if a server without `data_dir` would bootstrap a store on a network, or beside one that may be its own. */
 export function checkDefaultDirectory(config: ServerConfig, { layers, configFolder }: Sources): void {

@@ -2,15 +2,15 @@
  * A release that does not know LEVEL_SERVING cannot run beside this one (PROTOCOL §4.10). So a server whose directory is below that level
  * asks the other members first, and leaves the directory as it is if one of them still runs such a release.
  */
-import { LEVEL_MIN, LEVEL_SERVING, releaseOf } from "../../base/levels.js";
-import { newestConfiguration } from "../../core/server/start/directory-checks.js";
-import type { ServerConfig } from "../../core/server/terms/config.js";
-import { SILENT_LOGGER } from "../../core/server/terms/logger.js";
-import { StorageFailure } from "../../core/storage/storage-failure.js";
-import type { Durable } from "../../paxos/terms/record.js";
-import { isBelowServingLevel } from "../adapters/grpc-peer-transport.js";
-import { NodeRandom } from "../adapters/node-random.js";
-import { Credentials } from "../tls/credentials.js";
+import { LEVEL_MIN, LEVEL_SERVING, releaseOf } from "../../base/levels.ts";
+import { newestConfiguration } from "../../core/server/start/directory-checks.ts";
+import type { ServerConfig } from "../../core/server/terms/config.ts";
+import { SILENT_LOGGER } from "../../core/server/terms/logger.ts";
+import { StorageFailure } from "../../core/storage/storage-failure.ts";
+import type { Durable } from "../../paxos/terms/record.ts";
+import { isBelowServingLevel } from "../adapters/grpc-peer-transport.ts";
+import { NodeRandom } from "../adapters/node-random.ts";
+import { Credentials } from "../tls/credentials.ts";
 
 /** `level`: the one that the format file pins. Members that cannot be reached count as stopped. */
 export async function refuseOldMembers(config: ServerConfig, durable: Durable, level: number): Promise<void> {

@@ -2,8 +2,8 @@
  * The clusters that have called this server with another token, as empty files in its store. Tokens are settings, and may be changed or
  * dropped. Without these files the server would then take itself for a second store of such a cluster, and stop.
  */
-import type { FileSystem } from "../../core/ports/file.js";
-import { type ClusterId, clusterId } from "../../paxos/terms/ids.js";
+import type { FileSystem } from "../../core/ports/file.ts";
+import { type ClusterId, clusterId } from "../../paxos/terms/ids.ts";
 
 const PREFIX = "other-cluster-";
 const NAME = new RegExp(`^${PREFIX}([0-9a-f]{1,16})$`);

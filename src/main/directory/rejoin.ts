@@ -3,17 +3,17 @@
  * A disk takes one identity, so the server stops, sets its files aside and starts on new ones. It must never delete a file.
  */
 
-import type { FileSystem } from "../../core/ports/file.js";
-import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.js";
-import type { Server } from "../../core/server/server.js";
-import { memberToJoin } from "../../core/server/start/start.js";
-import type { Logger } from "../../core/server/terms/logger.js";
-import { openStorage } from "../../core/storage/storage.js";
-import { NodeClock } from "../adapters/node-clock.js";
-import { NodeRandom } from "../adapters/node-random.js";
-import type { Ending, RunningServer } from "../assemble.js";
-import { findStore } from "./data-directory.js";
-import { OLD, replaceFiles } from "./force-new-cluster.js";
+import type { FileSystem } from "../../core/ports/file.ts";
+import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.ts";
+import type { Server } from "../../core/server/server.ts";
+import { memberToJoin } from "../../core/server/start/start.ts";
+import type { Logger } from "../../core/server/terms/logger.ts";
+import { openStorage } from "../../core/storage/storage.ts";
+import { NodeClock } from "../adapters/node-clock.ts";
+import { NodeRandom } from "../adapters/node-random.ts";
+import type { Ending, RunningServer } from "../assemble.ts";
+import { findStore } from "./data-directory.ts";
+import { OLD, replaceFiles } from "./force-new-cluster.ts";
 
 /** Starts the server. With `via`, it joins the cluster of that member. */
 export type StartServer = (via: string | null, onQuarantined: (server: Server) => void) => Promise<RunningServer>;

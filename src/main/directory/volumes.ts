@@ -1,8 +1,8 @@
 /** Mounted volumes, and data that would lie beside them. */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { StorageFailure } from "../../core/storage/storage-failure.js";
-import { hasData } from "../settings/has-data.js";
+import { StorageFailure } from "../../core/storage/storage-failure.ts";
+import { hasData } from "../settings/has-data.ts";
 
 /** The working directory of deploy/Dockerfile. */
 const OF_IMAGE = "/var/lib/synod";

@@ -1,8 +1,8 @@
 /** Lets a server wait for the process that has its data directory, as a successor on a shared volume must. */
 import { setTimeout as pause } from "node:timers/promises";
-import type { Logger } from "../../core/server/terms/logger.js";
-import { StorageFailure } from "../../core/storage/storage-failure.js";
-import type { Disk } from "./disk.js";
+import type { Logger } from "../../core/server/terms/logger.ts";
+import { StorageFailure } from "../../core/storage/storage-failure.ts";
+import type { Disk } from "./disk.ts";
 
 /** Each attempt starts a process. */
 const RETRY_MS = 250;

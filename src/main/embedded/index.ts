@@ -2,12 +2,12 @@
  * `import { startServer } from "synod"`: real servers inside the caller's process (docs/develop/embedding.md).
  * It must never handle a signal, end the process, read a setting from the environment, or log without being asked.
  */
-import { launch, stopAll } from "./launch.js";
-import { optionsOfEach } from "./options.js";
-import { refuseOtherStore } from "./other-store.js";
-import type { ClusterOptions, EmbeddedCluster, EmbeddedServer, ServerOptions } from "./types.js";
+import { launch, stopAll } from "./launch.ts";
+import { optionsOfEach } from "./options.ts";
+import { refuseOtherStore } from "./other-store.ts";
+import type { ClusterOptions, EmbeddedCluster, EmbeddedServer, ServerOptions } from "./types.ts";
 
-export type * from "./types.js";
+export type * from "./types.ts";
 
 /**
  * Starts one server. Give `dataDir` or `inMemory: true`.

@@ -4,20 +4,20 @@
  */
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
-import { newestConfiguration } from "../../core/server/start/directory-checks.js";
-import type { ServerConfig } from "../../core/server/terms/config.js";
-import { SILENT_LOGGER } from "../../core/server/terms/logger.js";
-import { MemoryFileSystem } from "../adapters/memory-file-system.js";
-import { NodeFileSystem } from "../adapters/node-file-system.js";
-import { NodeRandom } from "../adapters/node-random.js";
-import { assemble, type RunningServer } from "../assemble.js";
-import { type Disk, openDisk } from "../directory/disk.js";
-import { createLogger } from "../logger.js";
-import { Credentials } from "../tls/credentials.js";
-import { provideSelfSigned } from "../tls/self-signed.js";
-import { addressesOf, configOf } from "./options.js";
-import { checkTimersRun, watchTimers } from "./real-timers.js";
-import type { EmbeddedServer, ServerOptions } from "./types.js";
+import { newestConfiguration } from "../../core/server/start/directory-checks.ts";
+import type { ServerConfig } from "../../core/server/terms/config.ts";
+import { SILENT_LOGGER } from "../../core/server/terms/logger.ts";
+import { MemoryFileSystem } from "../adapters/memory-file-system.ts";
+import { NodeFileSystem } from "../adapters/node-file-system.ts";
+import { NodeRandom } from "../adapters/node-random.ts";
+import { assemble, type RunningServer } from "../assemble.ts";
+import { type Disk, openDisk } from "../directory/disk.ts";
+import { createLogger } from "../logger.ts";
+import { Credentials } from "../tls/credentials.ts";
+import { provideSelfSigned } from "../tls/self-signed.ts";
+import { addressesOf, configOf } from "./options.ts";
+import { checkTimersRun, watchTimers } from "./real-timers.ts";
+import type { EmbeddedServer, ServerOptions } from "./types.ts";
 
 const HOST = "127.0.0.1";
 

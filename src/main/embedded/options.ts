@@ -2,14 +2,14 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { inspect } from "node:util";
-import { nearest } from "../../base/suggest.js";
-import { REPLICAS_MAX, type SETTING_TABLE, type ServerConfig } from "../../core/server/terms/config.js";
-import { SECRET_BYTES } from "../../grpc/tls/secret.js";
-import { readVersion } from "../package.js";
-import { type RawSettings, type RawValue, SettingError } from "../settings/raw-settings.js";
-import { resolveServerConfig } from "../settings/server-config.js";
-import { allowedFor, optionOf, SETTINGS, type Setting } from "../settings/settings.js";
-import type { ServerOptions } from "./types.js";
+import { nearest } from "../../base/suggest.ts";
+import { REPLICAS_MAX, type SETTING_TABLE, type ServerConfig } from "../../core/server/terms/config.ts";
+import { SECRET_BYTES } from "../../grpc/tls/secret.ts";
+import { readVersion } from "../package.ts";
+import { type RawSettings, type RawValue, SettingError } from "../settings/raw-settings.ts";
+import { resolveServerConfig } from "../settings/server-config.ts";
+import { allowedFor, optionOf, SETTINGS, type Setting } from "../settings/settings.ts";
+import type { ServerOptions } from "./types.ts";
 
 const VERSION = readVersion();
 /** Servers of one process trust each other without a file. */

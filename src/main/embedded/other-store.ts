@@ -1,8 +1,8 @@
 /** `startServer` keeps its store in `dataDir`, and `startCluster` in folders below it. Neither opens the other's. */
 import { readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { holdsStore, MEMBER } from "../directory/data-directory.js";
-import { SettingError } from "../settings/raw-settings.js";
+import { holdsStore, MEMBER } from "../directory/data-directory.ts";
+import { SettingError } from "../settings/raw-settings.ts";
 
 /** Throws `SettingError` if `called` would begin an empty store beside that of the other function. */
 export function refuseOtherStore(dataDir: unknown, called: "startServer" | "startCluster"): void {

@@ -5,9 +5,9 @@
 import { existsSync } from "node:fs";
 import { rmdir } from "node:fs/promises";
 import { dirname } from "node:path";
-import type { File, OpenOptions } from "../../core/ports/file.js";
-import { NodeFileSystem } from "../adapters/node-file-system.js";
-import { openUnpacked } from "./unpack.js";
+import type { File, OpenOptions } from "../../core/ports/file.ts";
+import { NodeFileSystem } from "../adapters/node-file-system.ts";
+import { openUnpacked } from "./unpack.ts";
 
 /** The listeners get the bytes so far. */
 export type CommandFilesOptions = {

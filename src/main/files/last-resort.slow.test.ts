@@ -5,10 +5,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fileOf } from "../../core/etcd-file/testing/files.js";
-import { Store } from "../../core/kv/store.js";
-import { put } from "../../core/kv/testing/kit.js";
-import { inspectBackup } from "./last-resort.js";
+import { fileOf } from "../../core/etcd-file/testing/files.ts";
+import { Store } from "../../core/kv/store.ts";
+import { put } from "../../core/kv/testing/kit.ts";
+import { inspectBackup } from "./last-resort.ts";
 
 test("a large snapshot is taken, and one wrong byte anywhere is told as a wrong checksum", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "synod-test-"));

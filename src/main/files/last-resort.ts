@@ -2,23 +2,23 @@
  * Connects backup, restore and forced recovery to this machine's files and randomness, for the command line. It must never start a server.
  */
 
-import { hash64, lowWord } from "../../base/hash64.js";
-import { LEASE_OVERHEAD_BYTES, VERSION_OVERHEAD_BYTES } from "../../core/kv/limits.js";
-import { aboutBackup, type OpenedBackup, openBackup, restoreBackup } from "../../core/offline/backup-file.js";
-import { type OpenOptions, type SnapshotStatus, statusOfEtcdSnapshot } from "../../core/offline/etcd-snapshot.js";
-import { prepareRecovery, type Recovery, type Tools } from "../../core/offline/forced-recovery.js";
-import { recoveryReport } from "../../core/offline/recovery-report.js";
-import { type FounderOptions, type RestoredFounder, restoreFounder } from "../../core/offline/restored-founder.js";
-import type { RevisionSkip } from "../../core/server/start/revision-skip.js";
-import { refuseOccupied } from "../../core/storage/directory/new-directory.js";
-import { failureOf } from "../../core/storage/storage-failure.js";
-import { machineMemoryBytes } from "../../grpc/machine-memory.js";
-import { address as addressOf, formatClusterId } from "../../paxos/terms/ids.js";
-import { NodeClock } from "../adapters/node-clock.js";
-import { NodeFileSystem } from "../adapters/node-file-system.js";
-import { NodeRandom } from "../adapters/node-random.js";
-import { findStore, guard, MEMBER } from "../directory/data-directory.js";
-import { CommandFiles, type CommandFilesOptions } from "./command-files.js";
+import { hash64, lowWord } from "../../base/hash64.ts";
+import { LEASE_OVERHEAD_BYTES, VERSION_OVERHEAD_BYTES } from "../../core/kv/limits.ts";
+import { aboutBackup, type OpenedBackup, openBackup, restoreBackup } from "../../core/offline/backup-file.ts";
+import { type OpenOptions, type SnapshotStatus, statusOfEtcdSnapshot } from "../../core/offline/etcd-snapshot.ts";
+import { prepareRecovery, type Recovery, type Tools } from "../../core/offline/forced-recovery.ts";
+import { recoveryReport } from "../../core/offline/recovery-report.ts";
+import { type FounderOptions, type RestoredFounder, restoreFounder } from "../../core/offline/restored-founder.ts";
+import type { RevisionSkip } from "../../core/server/start/revision-skip.ts";
+import { refuseOccupied } from "../../core/storage/directory/new-directory.ts";
+import { failureOf } from "../../core/storage/storage-failure.ts";
+import { machineMemoryBytes } from "../../grpc/machine-memory.ts";
+import { address as addressOf, formatClusterId } from "../../paxos/terms/ids.ts";
+import { NodeClock } from "../adapters/node-clock.ts";
+import { NodeFileSystem } from "../adapters/node-file-system.ts";
+import { NodeRandom } from "../adapters/node-random.ts";
+import { findStore, guard, MEMBER } from "../directory/data-directory.ts";
+import { CommandFiles, type CommandFilesOptions } from "./command-files.ts";
 
 /** How a command shows its progress, and learns of Ctrl-C. */
 type Watching = Omit<CommandFilesOptions, "input">;

@@ -2,9 +2,9 @@
 import { open } from "node:fs/promises";
 import { pipeline, type Transform } from "node:stream";
 import type { ZlibOptions } from "node:zlib";
-import { MalformedBytes } from "../../base/bytes.js";
-import { codeOf } from "../../base/errors.js";
-import type { File } from "../../core/ports/file.js";
+import { MalformedBytes } from "../../base/bytes.ts";
+import { codeOf } from "../../base/errors.ts";
+import type { File } from "../../core/ports/file.ts";
 
 const PIECE_BYTES = 1024 * 1024;
 /** What Linux buffers in a pipe. */

@@ -2,19 +2,19 @@
 import { lstatSync } from "node:fs";
 import { dirname } from "node:path";
 import { crc32 } from "node:zlib";
-import { codeOf, isError } from "../../base/errors.js";
-import { type Checked, type CheckOptions, checkSaved } from "../../core/offline/backup-check.js";
-import { type BackupPart, type Saved, streamBackup } from "../../core/offline/backup-stream.js";
-import type { File } from "../../core/ports/file.js";
-import { writeAt } from "../../core/storage/directory/layout.js";
-import { SNAPSHOT_SYNC_BYTES } from "../../core/storage/limits.js";
-import { readContent } from "../../core/storage/snapshots/snapshot-file.js";
-import { failureOf, isForbidden, StorageFailure } from "../../core/storage/storage-failure.js";
-import { freeMemoryBytes } from "../../grpc/machine-memory.js";
-import type { RosterEntry } from "../../paxos/terms/configuration.js";
-import { writeWhole } from "../../terminal/output/whole-file.js";
-import { NodeFileSystem } from "../adapters/node-file-system.js";
-import { CommandFiles, type CommandFilesOptions } from "./command-files.js";
+import { codeOf, isError } from "../../base/errors.ts";
+import { type Checked, type CheckOptions, checkSaved } from "../../core/offline/backup-check.ts";
+import { type BackupPart, type Saved, streamBackup } from "../../core/offline/backup-stream.ts";
+import type { File } from "../../core/ports/file.ts";
+import { writeAt } from "../../core/storage/directory/layout.ts";
+import { SNAPSHOT_SYNC_BYTES } from "../../core/storage/limits.ts";
+import { readContent } from "../../core/storage/snapshots/snapshot-file.ts";
+import { failureOf, isForbidden, StorageFailure } from "../../core/storage/storage-failure.ts";
+import { freeMemoryBytes } from "../../grpc/machine-memory.ts";
+import type { RosterEntry } from "../../paxos/terms/configuration.ts";
+import { writeWhole } from "../../terminal/output/whole-file.ts";
+import { NodeFileSystem } from "../adapters/node-file-system.ts";
+import { CommandFiles, type CommandFilesOptions } from "./command-files.ts";
 
 const READ_BYTES = 1024 * 1024;
 /** Texts for the error codes that mean a wrong path rather than a bad disk. */

@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { NodeFileSystem } from "../adapters/node-file-system.js";
-import { openUnpacked } from "./unpack.js";
+import { NodeFileSystem } from "../adapters/node-file-system.ts";
+import { openUnpacked } from "./unpack.ts";
 
 /** It begins as a backup does. */
 const CONTENT = `SYSN${"a".repeat(600)}`;

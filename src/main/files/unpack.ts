@@ -7,15 +7,15 @@ import { stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createGunzip } from "node:zlib";
-import { codeOf } from "../../base/errors.js";
-import { formatBytes } from "../../base/quantities.js";
-import { isBolt } from "../../core/etcd-file/bolt-reader.js";
-import { notABackup } from "../../core/offline/backup-file.js";
-import type { File, FileSystem } from "../../core/ports/file.js";
-import { writeAt } from "../../core/storage/directory/layout.js";
-import { isMarked } from "../../core/storage/snapshots/snapshot-file.js";
-import { StorageFailure } from "../../core/storage/storage-failure.js";
-import { piecesOf, piecesOfPipe, through } from "./pieces.js";
+import { codeOf } from "../../base/errors.ts";
+import { formatBytes } from "../../base/quantities.ts";
+import { isBolt } from "../../core/etcd-file/bolt-reader.ts";
+import { notABackup } from "../../core/offline/backup-file.ts";
+import type { File, FileSystem } from "../../core/ports/file.ts";
+import { writeAt } from "../../core/storage/directory/layout.ts";
+import { isMarked } from "../../core/storage/snapshots/snapshot-file.ts";
+import { StorageFailure } from "../../core/storage/storage-failure.ts";
+import { piecesOf, piecesOfPipe, through } from "./pieces.ts";
 
 /** A few bytes of gzip can hold any amount. A temporary file takes at most this much, and at most half of its disk's free space. */
 const TEMPORARY_BYTES_MAX = 64 * 1024 ** 3;
@@ -55,7 +55,7 @@ export async function openUnpacked(options: UnpackOptions): Promise<File> {
       if (packing === null) {
         break;
       }
-      const content = packing === "gzip" ? through(piecesOf(outer), createGunzip) : await (await import("./zip.js")).onlyFileOf(outer);
+      const content = packing === "gzip" ? through(piecesOf(outer), createGunzip) : await (await import("./zip.ts")).onlyFileOf(outer);
       if (typeof content === "string") {
         throw packedOtherwise(source, content, COMMAND_OF.zip);
       }

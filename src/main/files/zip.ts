@@ -2,10 +2,10 @@
 import { Readable } from "node:stream";
 import { crc32, createInflateRaw } from "node:zlib";
 import { type Entry, fromRandomAccessReaderPromise, RandomAccessReader } from "yauzl";
-import { MalformedBytes } from "../../base/bytes.js";
-import { isError } from "../../base/errors.js";
-import type { File } from "../../core/ports/file.js";
-import { piecesOf, through } from "./pieces.js";
+import { MalformedBytes } from "../../base/bytes.ts";
+import { isError } from "../../base/errors.ts";
+import type { File } from "../../core/ports/file.ts";
+import { piecesOf, through } from "./pieces.ts";
 
 const STORED = 0;
 /** Folders, and what macOS adds to an archive. */

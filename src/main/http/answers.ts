@@ -1,9 +1,9 @@
 /** How answers of the JSON gateway are written: status, headers and body. Programs match on these texts, so nothing may be added to them. */
 import { STATUS_CODES } from "node:http";
-import type { Failure } from "../../api/rpc/terms/failure.js";
-import type { Metadata } from "../../grpc/terms/metadata.js";
-import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
-import type { HttpResponse } from "./request.js";
+import type { Failure } from "../../api/rpc/terms/failure.ts";
+import type { Metadata } from "../../grpc/terms/metadata.ts";
+import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.ts";
+import type { HttpResponse } from "./request.ts";
 
 export const JSON_TYPE = "application/json";
 export const OK = 200;

@@ -1,8 +1,8 @@
 /** The deadline that a call by JSON asks for with the header Grpc-Timeout. */
-import { httpTimeoutMs } from "../../grpc/deadlines.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { failure } from "./answers.js";
-import type { HttpRequest } from "./request.js";
+import { httpTimeoutMs } from "../../grpc/deadlines.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { failure } from "./answers.ts";
+import type { HttpRequest } from "./request.ts";
 
 /** In the words of etcd's gateway. */
 export const TOO_LATE = failure(GRPC_STATUS.DEADLINE_EXCEEDED, "context deadline exceeded");

@@ -1,8 +1,8 @@
 /** The list of logged-out tokens in isolation. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { secretOf } from "../../grpc/tls/secret.js";
-import { ENDED_MAX, EndedTokens } from "./ended-tokens.js";
+import { secretOf } from "../../grpc/tls/secret.ts";
+import { ENDED_MAX, EndedTokens } from "./ended-tokens.ts";
 
 const [one, other] = [secretOf(Buffer.alloc(32, 1)), secretOf(Buffer.alloc(32, 2))];
 

@@ -1,5 +1,5 @@
 /** The tokens of `synod console` that were logged out at this server. This list holds at once, also if the cluster can record nothing. */
-import type { Secret } from "../../grpc/tls/secret.js";
+import type { Secret } from "../../grpc/tls/secret.ts";
 
 /** A logout every 43 seconds, for as long as a token lasts. Only holders of the secret can make tokens. */
 export const ENDED_MAX = 1000;

@@ -4,13 +4,13 @@ import { once } from "node:events";
 import { createConnection, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { connect } from "node:tls";
-import { PutResponseSchema, WatchResponseSchema } from "../../api/gen/etcd/rpc_pb.js";
-import { outflowOf } from "../../api/rpc/long/outflows.js";
-import { encode } from "../../api/rpc/messages.js";
-import { present } from "../../base/assert.js";
-import type { ServerStream } from "../../grpc/terms/service.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { ask, post, type Serving, say, serve } from "./testing/serving.js";
+import { PutResponseSchema, WatchResponseSchema } from "../../api/gen/etcd/rpc_pb.ts";
+import { outflowOf } from "../../api/rpc/long/outflows.ts";
+import { encode } from "../../api/rpc/messages.ts";
+import { present } from "../../base/assert.ts";
+import type { ServerStream } from "../../grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { ask, post, type Serving, say, serve } from "./testing/serving.ts";
 
 test("the rules of access are those of gRPC: a port for TLS alone says so in plain text", async (t) => {
   const { port } = await serve(t, "encrypted");

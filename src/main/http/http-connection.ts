@@ -4,10 +4,10 @@
  */
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { Conversation } from "../../grpc/connections.js";
-import type { Newcomer } from "../../grpc/server.js";
-import type { Caller } from "../../grpc/terms/caller.js";
-import type { GrpcServices } from "../../grpc/terms/service.js";
+import type { Conversation } from "../../grpc/connections.ts";
+import type { Newcomer } from "../../grpc/server.ts";
+import type { Caller } from "../../grpc/terms/caller.ts";
+import type { GrpcServices } from "../../grpc/terms/service.ts";
 
 /** Requests that may wait for the one that runs. */
 const AHEAD_MAX = 100;

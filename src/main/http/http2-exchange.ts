@@ -1,11 +1,11 @@
 /** A request by HTTP/2 in the shape that Node gives to one by HTTP/1, so that the same handlers serve both. */
 import { EventEmitter } from "node:events";
 import type { IncomingHttpHeaders } from "node:http";
-import { EMPTY_BYTES } from "../../base/bytes.js";
-import type { HttpStream } from "../../grpc/http-stream.js";
-import type { HeaderFields } from "../../grpc/http2/hpack-decoder.js";
-import { formatTimeout } from "../../grpc/timeout.js";
-import type { Carrier, Exchange, HttpResponse, ResponseHeaders } from "./request.js";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import type { HttpStream } from "../../grpc/http-stream.ts";
+import type { HeaderFields } from "../../grpc/http2/hpack-decoder.ts";
+import { formatTimeout } from "../../grpc/timeout.ts";
+import type { Carrier, Exchange, HttpResponse, ResponseHeaders } from "./request.ts";
 
 /** With this much unsent, a long answer waits for its client. */
 const HIGH_WATER_BYTES = 64 * 1024;

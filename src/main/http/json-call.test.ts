@@ -3,8 +3,8 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { createConnection } from "node:net";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { SLOW } from "../../base/testing/run-settings.js";
-import { ask, post, say, serve } from "./testing/serving.js";
+import { SLOW } from "../../base/testing/run-settings.ts";
+import { ask, post, say, serve } from "./testing/serving.ts";
 
 const RANGE = "/v3/kv/range";
 const base64 = (length: number): string => Buffer.alloc(length, "x").toString("base64");

@@ -2,23 +2,23 @@
 
 import { gunzipSync } from "node:zlib";
 import type { DescMessage, DescMethod } from "@bufbuild/protobuf";
-import { outflowOf } from "../../api/rpc/long/outflows.js";
-import type { Clocked } from "../../api/rpc/per-server.js";
-import { refusal } from "../../api/rpc/terms/etcd-errors.js";
-import type { Failure } from "../../api/rpc/terms/failure.js";
-import { decoderFor } from "../../base/encoding.js";
-import { isError, messageOf } from "../../base/errors.js";
-import { pathOf } from "../../grpc/terms/path.js";
-import type { GrpcServices, Outflow } from "../../grpc/terms/service.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { failure, JSON_TYPE, OK, sendFailure, sendJson } from "./answers.js";
-import { TOO_LATE, watchDeadline } from "./call-deadline.js";
-import { bytesOfEachJson, bytesOfJson } from "./json.js";
-import { jsonOfBytes } from "./json-printer.js";
-import { pourLines, UNARY_FRAMING } from "./long-lines.js";
-import type { HttpRequest, HttpResponse } from "./request.js";
-import { StreamCall } from "./stream-call.js";
-import { type Outcome, UnaryCall } from "./unary-call.js";
+import { outflowOf } from "../../api/rpc/long/outflows.ts";
+import type { Clocked } from "../../api/rpc/per-server.ts";
+import { refusal } from "../../api/rpc/terms/etcd-errors.ts";
+import type { Failure } from "../../api/rpc/terms/failure.ts";
+import { decoderFor } from "../../base/encoding.ts";
+import { isError, messageOf } from "../../base/errors.ts";
+import { pathOf } from "../../grpc/terms/path.ts";
+import type { GrpcServices, Outflow } from "../../grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { failure, JSON_TYPE, OK, sendFailure, sendJson } from "./answers.ts";
+import { TOO_LATE, watchDeadline } from "./call-deadline.ts";
+import { bytesOfEachJson, bytesOfJson } from "./json.ts";
+import { jsonOfBytes } from "./json-printer.ts";
+import { pourLines, UNARY_FRAMING } from "./long-lines.ts";
+import type { HttpRequest, HttpResponse } from "./request.ts";
+import { StreamCall } from "./stream-call.ts";
+import { type Outcome, UnaryCall } from "./unary-call.ts";
 
 /** A longer answer is printed as its client reads. */
 const SHORT_BYTES = 4096;

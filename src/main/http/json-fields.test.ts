@@ -2,13 +2,13 @@
 import { deepEqual, equal, ok, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { type DescMessage, fromJson, type JsonObject, type JsonValue, ScalarType, toBinary, toJson } from "@bufbuild/protobuf";
-import { PutRequestSchema } from "../../api/gen/etcd/rpc_pb.js";
-import { FILES } from "../../api/rpc/catalog.js";
-import { pick, randomMessage } from "../../api/testing/random-message.js";
-import { messageOf } from "../../base/errors.js";
-import { nextChance, nextInt, type Prng, seedPrng } from "../../base/prng.js";
-import { SEED, sized } from "../../base/testing/run-settings.js";
-import { bytesOfEachJson, bytesOfJson } from "./json.js";
+import { PutRequestSchema } from "../../api/gen/etcd/rpc_pb.ts";
+import { FILES } from "../../api/rpc/catalog.ts";
+import { pick, randomMessage } from "../../api/testing/random-message.ts";
+import { messageOf } from "../../base/errors.ts";
+import { nextChance, nextInt, type Prng, seedPrng } from "../../base/prng.ts";
+import { SEED, sized } from "../../base/testing/run-settings.ts";
+import { bytesOfEachJson, bytesOfJson } from "./json.ts";
 
 const ROUNDS = sized({ short: 60, full: 400 });
 const REQUESTS = [...new Set(FILES.flatMap(({ services }) => services.flatMap(({ methods }) => methods.map(({ input }) => input))))];

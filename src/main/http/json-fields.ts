@@ -4,10 +4,10 @@
  * an enum's values: a misspelt NOT_EQUAL would become EQUAL.
  */
 import { type DescMessage, fromJson, type JsonObject, type JsonValue } from "@bufbuild/protobuf";
-import { type Field, layoutOf, type Message } from "../../api/rpc/codec/layout.js";
-import { MessageWriter } from "../../api/rpc/codec/message-writer.js";
-import { checkName } from "../../api/rpc/request-bounds.js";
-import { wholeNumberOf } from "./json-number.js";
+import { type Field, layoutOf, type Message } from "../../api/rpc/codec/layout.ts";
+import { MessageWriter } from "../../api/rpc/codec/message-writer.ts";
+import { checkName } from "../../api/rpc/request-bounds.ts";
+import { wholeNumberOf } from "./json-number.ts";
 
 const DIGITS = /^(0|[1-9]\d{0,18})$/;
 const INTEGER_TYPE = /int(32|64)$/;

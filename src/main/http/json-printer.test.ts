@@ -2,15 +2,15 @@
 import { deepEqual, equal, notEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { create, type DescField, type DescMessage, ScalarType, toBinary, toJson } from "@bufbuild/protobuf";
-import { RangeResponseSchema, WatchResponseSchema } from "../../api/gen/etcd/rpc_pb.js";
-import { FILES } from "../../api/rpc/catalog.js";
-import { encode } from "../../api/rpc/messages.js";
-import { present } from "../../base/assert.js";
-import { messagePrefix } from "../../base/message-prefix.js";
-import { fc } from "../../base/testing/fast-check.js";
-import { JsonPrinter, jsonOfBytes } from "./json-printer.js";
-import { jsonText } from "./json-text.js";
-import { resultLine } from "./result-lines.js";
+import { RangeResponseSchema, WatchResponseSchema } from "../../api/gen/etcd/rpc_pb.ts";
+import { FILES } from "../../api/rpc/catalog.ts";
+import { encode } from "../../api/rpc/messages.ts";
+import { present } from "../../base/assert.ts";
+import { messagePrefix } from "../../base/message-prefix.ts";
+import { fc } from "../../base/testing/fast-check.ts";
+import { JsonPrinter, jsonOfBytes } from "./json-printer.ts";
+import { jsonText } from "./json-text.ts";
+import { resultLine } from "./result-lines.ts";
 
 const OUTPUTS = new Set(FILES.flatMap(({ services }) => services.flatMap(({ methods }) => methods.map(({ output }) => output))));
 const DEPTH_MAX = 6;

@@ -5,13 +5,13 @@
  */
 import { type DescField, type DescMessage, type JsonObject, ScalarType, toJson } from "@bufbuild/protobuf";
 import { FeatureSet_FieldPresence } from "@bufbuild/protobuf/wkt";
-import { fromBytes } from "../../api/rpc/messages.js";
-import { present } from "../../base/assert.js";
-import { FIELD_BYTES_MAX } from "../../base/field-writer.js";
-import { MESSAGE_PREFIX_BYTES } from "../../base/message-prefix.js";
-import { utf8Encode } from "../../base/utf8.js";
-import { unpooled } from "../../grpc/http2/unpooled.js";
-import { jsonText } from "./json-text.js";
+import { fromBytes } from "../../api/rpc/messages.ts";
+import { present } from "../../base/assert.ts";
+import { FIELD_BYTES_MAX } from "../../base/field-writer.ts";
+import { MESSAGE_PREFIX_BYTES } from "../../base/message-prefix.ts";
+import { utf8Encode } from "../../base/utf8.ts";
+import { unpooled } from "../../grpc/http2/unpooled.ts";
+import { jsonText } from "./json-text.ts";
 
 const WIRE_VARINT = 0;
 const WIRE_64 = 1;

@@ -2,11 +2,11 @@
 import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { create, type DescMessage, fromBinary, type MessageInitShape, type MessageShape, toBinary } from "@bufbuild/protobuf";
-import * as wire from "../../api/gen/etcd/rpc_pb.js";
-import { fc } from "../../base/testing/fast-check.js";
-import { TXN_OPERATIONS_MAX } from "../../core/kv/limits.js";
-import { bytesOfJson } from "./json.js";
-import { jsonOfBytes } from "./json-printer.js";
+import * as wire from "../../api/gen/etcd/rpc_pb.ts";
+import { fc } from "../../base/testing/fast-check.ts";
+import { TXN_OPERATIONS_MAX } from "../../core/kv/limits.ts";
+import { bytesOfJson } from "./json.ts";
+import { jsonOfBytes } from "./json-printer.ts";
 
 function read<Desc extends DescMessage>(schema: Desc, text: string): MessageShape<Desc> {
   return fromBinary(schema, bytesOfJson(schema, text));

@@ -1,8 +1,8 @@
 /** Reads requests in the JSON of etcd's gateway, where 64 bits are strings or numbers, and bytes are base64. No number may lose a digit. */
 import type { DescMessage } from "@bufbuild/protobuf";
-import { quoteEnd } from "../../base/quote-end.js";
-import { bytesOfValue } from "./json-fields.js";
-import { mayBeRounded } from "./json-number.js";
+import { quoteEnd } from "../../base/quote-end.ts";
+import { bytesOfValue } from "./json-fields.ts";
+import { mayBeRounded } from "./json-number.ts";
 
 /** Twice what the largest transaction needs by default. Two bytes can ask for an object, and a server does nothing else while it reads. */
 const TOKENS_MAX = 20_000;

@@ -3,16 +3,16 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import type { DescMessage, MessageInitShape } from "@bufbuild/protobuf";
-import { LeaseTimeToLiveResponseSchema, RangeResponseSchema, TxnResponseSchema, WatchResponseSchema } from "../../api/gen/etcd/rpc_pb.js";
-import { encode } from "../../api/rpc/messages.js";
-import { present } from "../../base/assert.js";
-import { messagePrefix } from "../../base/message-prefix.js";
-import type { Outflow, OutflowSink } from "../../grpc/terms/service.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { NodeClock } from "../adapters/node-clock.js";
-import { jsonOfBytes } from "./json-printer.js";
-import { JsonFlow } from "./long-answer.js";
-import { ask, askHttp2, connectHttp2, serve } from "./testing/serving.js";
+import { LeaseTimeToLiveResponseSchema, RangeResponseSchema, TxnResponseSchema, WatchResponseSchema } from "../../api/gen/etcd/rpc_pb.ts";
+import { encode } from "../../api/rpc/messages.ts";
+import { present } from "../../base/assert.ts";
+import { messagePrefix } from "../../base/message-prefix.ts";
+import type { Outflow, OutflowSink } from "../../grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { NodeClock } from "../adapters/node-clock.ts";
+import { jsonOfBytes } from "./json-printer.ts";
+import { JsonFlow } from "./long-answer.ts";
+import { ask, askHttp2, connectHttp2, serve } from "./testing/serving.ts";
 
 const kvs = Array.from({ length: 20_000 }, (_, i) => ({
   key: Buffer.from(`key ${i}`),

@@ -4,14 +4,14 @@
  */
 
 import type { DescMessage } from "@bufbuild/protobuf";
-import type { Clocked } from "../../api/rpc/per-server.js";
-import type { Failure } from "../../api/rpc/terms/failure.js";
-import { turnsOf } from "../../api/rpc/turns.js";
-import { TIGHT_PIECE_BYTES } from "../../grpc/http2/sender.js";
-import { unpooled } from "../../grpc/http2/unpooled.js";
-import type { Outflow } from "../../grpc/terms/service.js";
-import { JsonPrinter } from "./json-printer.js";
-import { jsonText } from "./json-text.js";
+import type { Clocked } from "../../api/rpc/per-server.ts";
+import type { Failure } from "../../api/rpc/terms/failure.ts";
+import { turnsOf } from "../../api/rpc/turns.ts";
+import { TIGHT_PIECE_BYTES } from "../../grpc/http2/sender.ts";
+import { unpooled } from "../../grpc/http2/unpooled.ts";
+import type { Outflow } from "../../grpc/terms/service.ts";
+import { JsonPrinter } from "./json-printer.ts";
+import { jsonText } from "./json-text.ts";
 
 /** The text of one slice, which takes less than a millisecond. */
 const SLICE_BYTES = 64 * 1024;

@@ -1,8 +1,8 @@
 /** How the long messages of JSON streams share tight memory. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { TestClock } from "../../../sim/testing/test-clock.js";
-import { LongLines, STREAM_FRAMING, UNARY_FRAMING } from "./long-lines.js";
+import { TestClock } from "../../../sim/testing/test-clock.ts";
+import { LongLines, STREAM_FRAMING, UNARY_FRAMING } from "./long-lines.ts";
 
 /** Streams that have each printed the first slice of a message, while memory is tight. */
 function begun(count: number, hasSpare: boolean, bytes = 20_000) {

@@ -3,17 +3,17 @@
  * It splits a message only where that would take too much memory.
  */
 import type { DescMessage } from "@bufbuild/protobuf";
-import type { Clocked } from "../../api/rpc/per-server.js";
-import type { Failure } from "../../api/rpc/terms/failure.js";
-import { EMPTY_BYTES } from "../../base/bytes.js";
-import { FREE_BYTES } from "../../grpc/connection-memory.js";
-import { TIGHT_PIECE_BYTES } from "../../grpc/http2/sender.js";
-import { unpooled } from "../../grpc/http2/unpooled.js";
-import type { Outflow } from "../../grpc/terms/service.js";
-import { JsonFlow } from "./long-answer.js";
-import type { Carrier } from "./request.js";
-import { RESULT_END, RESULT_START } from "./result-lines.js";
-import { type Gatherer, wholeLinesOf } from "./whole-lines.js";
+import type { Clocked } from "../../api/rpc/per-server.ts";
+import type { Failure } from "../../api/rpc/terms/failure.ts";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { FREE_BYTES } from "../../grpc/connection-memory.ts";
+import { TIGHT_PIECE_BYTES } from "../../grpc/http2/sender.ts";
+import { unpooled } from "../../grpc/http2/unpooled.ts";
+import type { Outflow } from "../../grpc/terms/service.ts";
+import { JsonFlow } from "./long-answer.ts";
+import type { Carrier } from "./request.ts";
+import { RESULT_END, RESULT_START } from "./result-lines.ts";
+import { type Gatherer, wholeLinesOf } from "./whole-lines.ts";
 
 /** While memory is tight, a longer message is split. */
 const WHOLE_BYTES_MAX = 4 * 1024 * 1024;

@@ -1,13 +1,13 @@
 /** The GET pages besides the web console, for probes, tools and people. A new page is one entry in the table. */
 import type { DescMethod } from "@bufbuild/protobuf";
-import { ETCD_VERSION } from "../../api/etcd/maintenance/maintenance-service.js";
-import { flawOf, type Probed } from "../../api/etcd/probes.js";
-import { KV, Maintenance } from "../../api/gen/etcd/rpc_pb.js";
-import type { GrpcServices } from "../../grpc/terms/service.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { OK, SERVICE_UNAVAILABLE, sendJson } from "./answers.js";
-import { PROBE_PATHS, showProbe } from "./probes.js";
-import type { HttpRequest } from "./request.js";
+import { ETCD_VERSION } from "../../api/etcd/maintenance/maintenance-service.ts";
+import { flawOf, type Probed } from "../../api/etcd/probes.ts";
+import { KV, Maintenance } from "../../api/gen/etcd/rpc_pb.ts";
+import type { GrpcServices } from "../../grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { OK, SERVICE_UNAVAILABLE, sendJson } from "./answers.ts";
+import { PROBE_PATHS, showProbe } from "./probes.ts";
+import type { HttpRequest } from "./request.ts";
 
 export type Page = {
   /** The call whose access rule applies. */

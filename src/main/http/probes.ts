@@ -1,8 +1,8 @@
 /** The probes as pages, as etcd has them. */
 
-import { type Check, PROBES } from "../../api/etcd/probes.js";
-import { OK, SERVICE_UNAVAILABLE, sendText } from "./answers.js";
-import type { HttpRequest } from "./request.js";
+import { type Check, PROBES } from "../../api/etcd/probes.ts";
+import { OK, SERVICE_UNAVAILABLE, sendText } from "./answers.ts";
+import type { HttpRequest } from "./request.ts";
 
 /** The checks behind each path. Below a probe each of its checks has a path of its own, such as `/readyz/linearizable_read`. */
 export const PROBE_PATHS: typeof PROBES = PROBES.flatMap(([path, checks]) => [

@@ -1,11 +1,11 @@
 /** A request in either version of HTTP, and how a body is read in HTTP/1. It must never take more memory than is counted. */
 import type { EventEmitter } from "node:events";
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
-import { GATEWAY_AGENT } from "../../api/rpc/client-policy.js";
-import { unpooled } from "../../grpc/http2/unpooled.js";
-import type { Caller } from "../../grpc/terms/caller.js";
-import { type Metadata, metadataFromFields } from "../../grpc/terms/metadata.js";
-import type { HttpConnection } from "./http-connection.js";
+import { GATEWAY_AGENT } from "../../api/rpc/client-policy.ts";
+import { unpooled } from "../../grpc/http2/unpooled.ts";
+import type { Caller } from "../../grpc/terms/caller.ts";
+import { type Metadata, metadataFromFields } from "../../grpc/terms/metadata.ts";
+import type { HttpConnection } from "./http-connection.ts";
 
 /** Memory that a chunk takes besides its bytes: a client may send one byte in each. */
 const CHUNK_BYTES = 256;

@@ -1,8 +1,8 @@
 /** The line of JSON that carries one message of a stream. Watchers that get the same events share it. */
 import type { DescMessage } from "@bufbuild/protobuf";
-import { unpooled } from "../../grpc/http2/unpooled.js";
-import { jsonOfBytes, printJson } from "./json-printer.js";
-import { jsonText } from "./json-text.js";
+import { unpooled } from "../../grpc/http2/unpooled.ts";
+import { jsonOfBytes, printJson } from "./json-printer.ts";
+import { jsonText } from "./json-text.ts";
 
 export const RESULT_START: Buffer = Buffer.from('{"result":');
 export const RESULT_END: Buffer = Buffer.from("}\n");

@@ -2,10 +2,10 @@
 
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { FILES } from "../../api/rpc/catalog.js";
-import { routesOf } from "../../api/rpc/rpc.js";
-import { declaredCalls } from "../../api/testing/table.js";
-import { ask, serve } from "./testing/serving.js";
+import { FILES } from "../../api/rpc/catalog.ts";
+import { routesOf } from "../../api/rpc/rpc.ts";
+import { declaredCalls } from "../../api/testing/table.ts";
+import { ask, serve } from "./testing/serving.ts";
 
 test("every call of every service of ours has a path", async () => {
   const routes = routesOf((await declaredCalls()).client);

@@ -1,9 +1,9 @@
 /** Web pages that ask a server, and what they get: those of members what programs get, all others nothing. Over real sockets, by requests as browsers send them. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { type Secret, secretOf } from "../../grpc/tls/secret.js";
-import { ask, SECRET, serve } from "./testing/serving.js";
-import { makeToken, TOKEN_MS } from "./token.js";
+import { type Secret, secretOf } from "../../grpc/tls/secret.ts";
+import { ask, SECRET, serve } from "./testing/serving.ts";
+import { makeToken, TOKEN_MS } from "./token.ts";
 
 test("pages of other websites are refused on every path; those of a member are not, by whichever name of loopback", async (t) => {
   const { port } = await serve(t);

@@ -4,11 +4,11 @@
  * A host name must never be trusted just because it resolves to us: anybody can point a name at our address (DNS rebinding).
  */
 import type { IncomingHttpHeaders } from "node:http";
-import { canonicalOf, isLoopback, isSameAddress, joinAddress, parseAddress, socketPathOf } from "../../base/address.js";
-import type { Server } from "../../core/server/server.js";
-import type { ServerConfig } from "../../core/server/terms/config.js";
-import type { Caller } from "../../grpc/terms/caller.js";
-import type { HttpResponse } from "./request.js";
+import { canonicalOf, isLoopback, isSameAddress, joinAddress, parseAddress, socketPathOf } from "../../base/address.ts";
+import type { Server } from "../../core/server/server.ts";
+import type { ServerConfig } from "../../core/server/terms/config.ts";
+import type { Caller } from "../../grpc/terms/caller.ts";
+import type { HttpResponse } from "./request.ts";
 
 export type SiteOptions = {
   readonly server: { replicaStatus(): Pick<ReturnType<Server["replicaStatus"]>, "members"> };

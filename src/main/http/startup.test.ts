@@ -1,13 +1,13 @@
 /** The calls of a server that still reads its disk, over a real socket. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { Admin } from "../../api/gen/admin_pb.js";
-import { connect } from "../../grpc/client.js";
-import { GrpcServer } from "../../grpc/server.js";
-import { metadataGet } from "../../grpc/terms/metadata.js";
-import { pathOf } from "../../grpc/terms/path.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { startupServices } from "./startup.js";
+import { Admin } from "../../api/gen/admin_pb.ts";
+import { connect } from "../../grpc/client.ts";
+import { GrpcServer } from "../../grpc/server.ts";
+import { metadataGet } from "../../grpc/terms/metadata.ts";
+import { pathOf } from "../../grpc/terms/path.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { startupServices } from "./startup.ts";
 
 test("Status tells the progress, and each call gets the code by which a command goes on waiting", async (t) => {
   const server = new GrpcServer(startupServices("anybody", () => "This server reads its log."));

@@ -1,16 +1,16 @@
 /** What the client port serves while a server reads its disk: it is alive, is not ready, and says how far it is. */
-import { Admin } from "../../api/gen/admin_pb.js";
-import { KV } from "../../api/gen/etcd/rpc_pb.js";
-import { type Admission, barAt } from "../../api/rpc/access.js";
-import { trailersOf } from "../../api/rpc/terms/synod-errors.js";
-import { pathOf } from "../../grpc/terms/path.js";
-import type { GrpcServices, UnaryHandler } from "../../grpc/terms/service.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { SERVICE_UNAVAILABLE, sendFailure, sendJson } from "./answers.js";
-import type { Page } from "./pages.js";
-import { PROBE_PATHS, showProbe } from "./probes.js";
-import type { Exchange } from "./request.js";
-import { allowPage, sendPreflight } from "./site.js";
+import { Admin } from "../../api/gen/admin_pb.ts";
+import { KV } from "../../api/gen/etcd/rpc_pb.ts";
+import { type Admission, barAt } from "../../api/rpc/access.ts";
+import { trailersOf } from "../../api/rpc/terms/synod-errors.ts";
+import { pathOf } from "../../grpc/terms/path.ts";
+import type { GrpcServices, UnaryHandler } from "../../grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { SERVICE_UNAVAILABLE, sendFailure, sendJson } from "./answers.ts";
+import type { Page } from "./pages.ts";
+import { PROBE_PATHS, showProbe } from "./probes.ts";
+import type { Exchange } from "./request.ts";
+import { allowPage, sendPreflight } from "./site.ts";
 
 /** Behind a proxy that drops trailers, a client knows by this text that nothing was written. */
 const STARTING = { status: GRPC_STATUS.UNAVAILABLE, message: "This server is starting.", trailers: trailersOf("not-applied", "starting") };

@@ -5,20 +5,20 @@
 
 import { STATUS_CODES } from "node:http";
 import type { DescMessage } from "@bufbuild/protobuf";
-import type { Clocked } from "../../api/rpc/per-server.js";
-import type { Failure } from "../../api/rpc/terms/failure.js";
-import { turnsOf } from "../../api/rpc/turns.js";
-import { MethodCounts } from "../../grpc/terms/call-counts.js";
-import type { Caller } from "../../grpc/terms/caller.js";
-import type { Metadata } from "../../grpc/terms/metadata.js";
-import type { CancelReason, Outflow, ServerStream, Tally } from "../../grpc/terms/service.js";
-import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
-import { tallied } from "../../grpc/terms/tallied.js";
-import { httpStatusOf, OK } from "./answers.js";
-import { NO_DEADLINE } from "./call-deadline.js";
-import { type Pouring, pourLines, STREAM_FRAMING } from "./long-lines.js";
-import type { Carrier } from "./request.js";
-import { resultLine } from "./result-lines.js";
+import type { Clocked } from "../../api/rpc/per-server.ts";
+import type { Failure } from "../../api/rpc/terms/failure.ts";
+import { turnsOf } from "../../api/rpc/turns.ts";
+import { MethodCounts } from "../../grpc/terms/call-counts.ts";
+import type { Caller } from "../../grpc/terms/caller.ts";
+import type { Metadata } from "../../grpc/terms/metadata.ts";
+import type { CancelReason, Outflow, ServerStream, Tally } from "../../grpc/terms/service.ts";
+import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.ts";
+import { tallied } from "../../grpc/terms/tallied.ts";
+import { httpStatusOf, OK } from "./answers.ts";
+import { NO_DEADLINE } from "./call-deadline.ts";
+import { type Pouring, pourLines, STREAM_FRAMING } from "./long-lines.ts";
+import type { Carrier } from "./request.ts";
+import { resultLine } from "./result-lines.ts";
 
 /** A message of up to this size that was encoded in one go is also printed in one go, so that its watchers can share the text. */
 const SHARED_BYTES_MAX = 1024 * 1024;

@@ -3,8 +3,8 @@
  * expires or is logged out, or its secret is removed, as are the connections of those who showed that secret itself.
  */
 import type { EventEmitter } from "node:events";
-import type { HttpConnection } from "./http-connection.js";
-import { endOf } from "./token.js";
+import type { HttpConnection } from "./http-connection.ts";
+import { endOf } from "./token.ts";
 
 /** Timers do not follow a clock that is set, or a machine that sleeps. */
 const CHECK_MS_MAX = 1000;

@@ -1,8 +1,8 @@
 /** Tokens in isolation: which secrets accept them, and when they expire. */
 import { equal, notEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { secretOf } from "../../grpc/tls/secret.js";
-import { makeToken, secretBehind } from "./token.js";
+import { secretOf } from "../../grpc/tls/secret.ts";
+import { makeToken, secretBehind } from "./token.ts";
 
 const [old, fresh] = [secretOf(Buffer.alloc(32, 1)), secretOf(Buffer.alloc(32, 2))];
 const CLUSTER = "00000000000000a1";

@@ -4,8 +4,8 @@
  * A browser holds tokens in place of the secret, which would open the cluster for ever and on every port.
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
-import { MILLIS_A_SECOND } from "../../base/time.js";
-import type { Secret } from "../../grpc/tls/secret.js";
+import { MILLIS_A_SECOND } from "../../base/time.ts";
+import type { Secret } from "../../grpc/tls/secret.ts";
 
 /** Only a working day, because URLs with tokens get copied and stay in browser histories. Milliseconds. */
 export const TOKEN_MS = 12 * 3_600_000;

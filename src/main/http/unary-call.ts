@@ -1,15 +1,15 @@
 /** One unary call that did not come by gRPC: the same handlers answer it, and its outcome goes to a callback, exactly once. */
 
-import { gather } from "../../api/rpc/long/outflows.js";
-import type { Failure } from "../../api/rpc/terms/failure.js";
-import type { MethodCounts } from "../../grpc/terms/call-counts.js";
-import type { Caller } from "../../grpc/terms/caller.js";
-import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.js";
-import type { CancelReason, Outflow, Responder, Tally } from "../../grpc/terms/service.js";
-import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.js";
-import { tallied } from "../../grpc/terms/tallied.js";
-import { NO_DEADLINE, TOO_LATE } from "./call-deadline.js";
-import type { Carrier } from "./request.js";
+import { gather } from "../../api/rpc/long/outflows.ts";
+import type { Failure } from "../../api/rpc/terms/failure.ts";
+import type { MethodCounts } from "../../grpc/terms/call-counts.ts";
+import type { Caller } from "../../grpc/terms/caller.ts";
+import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.ts";
+import type { CancelReason, Outflow, Responder, Tally } from "../../grpc/terms/service.ts";
+import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.ts";
+import { tallied } from "../../grpc/terms/tallied.ts";
+import { NO_DEADLINE, TOO_LATE } from "./call-deadline.ts";
+import type { Carrier } from "./request.ts";
 
 /** The bytes of the response are valid until the callback returns. */
 export type Outcome = Uint8Array | Failure;

@@ -5,7 +5,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { before, test } from "node:test";
 import zlib from "node:zlib";
-import { ask, serve, WEB_FOLDER } from "./testing/serving.js";
+import { ask, serve, WEB_FOLDER } from "./testing/serving.ts";
 
 const SCRIPT = "// a script\n".repeat(200);
 const write = (name: string, text: string): void => writeFileSync(join(WEB_FOLDER, name), text);

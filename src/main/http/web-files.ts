@@ -8,11 +8,11 @@ import type { IncomingHttpHeaders } from "node:http";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
-import { Admin } from "../../api/gen/admin_pb.js";
-import { NOT_FOUND, OK, sendStatus, sendText } from "./answers.js";
-import type { Page } from "./pages.js";
-import type { HttpRequest } from "./request.js";
-import type { Site } from "./site.js";
+import { Admin } from "../../api/gen/admin_pb.ts";
+import { NOT_FOUND, OK, sendStatus, sendText } from "./answers.ts";
+import type { Page } from "./pages.ts";
+import type { HttpRequest } from "./request.ts";
+import type { Site } from "./site.ts";
 
 /** Content types by file extension. Other files are not served. */
 const TYPES: ReadonlyMap<string, string> = new Map([

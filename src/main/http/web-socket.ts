@@ -7,10 +7,10 @@ import { createRequire } from "node:module";
 import type { Duplex } from "node:stream";
 import type { DescMethod } from "@bufbuild/protobuf";
 import type { WebSocket, WebSocketServer } from "ws";
-import type { StreamHandler } from "../../grpc/terms/service.js";
-import type { HttpConnection } from "./http-connection.js";
-import { messagesOf } from "./json-call.js";
-import { StreamCall, type StreamCallOptions } from "./stream-call.js";
+import type { StreamHandler } from "../../grpc/terms/service.ts";
+import type { HttpConnection } from "./http-connection.ts";
+import { messagesOf } from "./json-call.ts";
+import { StreamCall, type StreamCallOptions } from "./stream-call.ts";
 
 /** A page can give a token only as the name of a protocol: `new WebSocket(url, ["Bearer", token])`. */
 const BEARER = /^Bearer, *(\S+)$/;

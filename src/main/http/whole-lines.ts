@@ -2,8 +2,8 @@
  * Long messages in JSON, which are gathered in memory because clients decode each chunk by itself. While memory is tight they are
  * gathered one at a time, whenever readers have made room. So a crowd waits for its turn, and is not cut off.
  */
-import { perServer } from "../../api/rpc/per-server.js";
-import type { Clock, TimerHandle } from "../../core/ports/clock.js";
+import { perServer } from "../../api/rpc/per-server.ts";
+import type { Clock, TimerHandle } from "../../core/ports/clock.ts";
 
 /** Memory that readers release is not reported, so the first in line asks for it. */
 const POLL_MS = 10;

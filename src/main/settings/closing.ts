@@ -2,8 +2,8 @@
  * The settings whose absence admits more callers. Each is obeyed, or the start is refused: an empty variable does not unset it, and a
  * stronger source does not take it back. Only `open_to_all` and `plain_text` do, because opening is all that they are for.
  */
-import type { ScalarSettings, ServerConfig } from "../../core/server/terms/config.js";
-import { type Origin, type RawSettings, type RawValue, SettingError } from "./raw-settings.js";
+import type { ScalarSettings, ServerConfig } from "../../core/server/terms/config.ts";
+import { type Origin, type RawSettings, type RawValue, SettingError } from "./raw-settings.ts";
 
 /** The switches among them that no other source may turn, with the value that closes. */
 const CLOSING_VALUES: Readonly<Record<string, string>> = {

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { formatBytes } from "../../base/quantities.js";
-import { errorText } from "../../core/kv/error.js";
-import { KEY_BYTES_MAX, LEASE_TTL_SECONDS_MAX, LEASES_MAX, SESSIONS_MAX, TXN_OPERATIONS_MAX } from "../../core/kv/limits.js";
-import { WRITES_WAITING_MAX } from "../../core/server/requests/write-queue.js";
-import { LIMITS, type NumberLimit, REPLICAS_MAX } from "../../core/server/terms/config.js";
+import { formatBytes } from "../../base/quantities.ts";
+import { errorText } from "../../core/kv/error.ts";
+import { KEY_BYTES_MAX, LEASE_TTL_SECONDS_MAX, LEASES_MAX, SESSIONS_MAX, TXN_OPERATIONS_MAX } from "../../core/kv/limits.ts";
+import { WRITES_WAITING_MAX } from "../../core/server/requests/write-queue.ts";
+import { LIMITS, type NumberLimit, REPLICAS_MAX } from "../../core/server/terms/config.ts";
 import {
   BUFFERS,
   connectionsWithinMemory,
@@ -14,7 +14,7 @@ import {
   leasesWithin,
   quotaWithin,
   storeBytesWithin,
-} from "../../core/server/terms/memory.js";
+} from "../../core/server/terms/memory.ts";
 
 const PAGE = readFileSync(new URL("../../../../docs/reference/limits.md", import.meta.url), "utf8");
 const ROWS = PAGE.replace(/\[(.*?)\]\(.*?\)/g, "$1")

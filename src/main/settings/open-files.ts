@@ -3,7 +3,7 @@
  * clients must never get the last ones.
  */
 import { existsSync, readFileSync } from "node:fs";
-import { REPLICAS_MAX } from "../../core/server/terms/config.js";
+import { REPLICAS_MAX } from "../../core/server/terms/config.ts";
 
 /** Reserved for the log, snapshots, Node itself, and two connections to each server of the largest cluster. */
 const FILES_KEPT = 64 + 2 * REPLICAS_MAX;

@@ -1,13 +1,13 @@
 /** Finds the cluster's secret on this machine, for servers and for operators' commands. It must never silently use a file that others can read. */
 
-import { parseSecrets } from "../../grpc/tls/secret.js";
-import { badArgument, badInput, CliError, reasonOf } from "../../terminal/errors.js";
-import { type Environment, type Flags, textFlag, variable } from "../../terminal/flags.js";
-import { readKeyText } from "../../terminal/input/file.js";
-import { readPath } from "../../terminal/input/path.js";
-import { isRereadable } from "../../terminal/input/rereadable.js";
-import { warn } from "../../terminal/output/print.js";
-import { isOpenToOthers, opennessText, SECRET_VARIABLE, usualSecretFile } from "./secret-file.js";
+import { parseSecrets } from "../../grpc/tls/secret.ts";
+import { badArgument, badInput, CliError, reasonOf } from "../../terminal/errors.ts";
+import { type Environment, type Flags, textFlag, variable } from "../../terminal/flags.ts";
+import { readKeyText } from "../../terminal/input/file.ts";
+import { readPath } from "../../terminal/input/path.ts";
+import { isRereadable } from "../../terminal/input/rereadable.ts";
+import { warn } from "../../terminal/output/print.ts";
+import { isOpenToOthers, opennessText, SECRET_VARIABLE, usualSecretFile } from "./secret-file.ts";
 
 /** `readSecret` reads the file again, if the secret has one that allows it. It throws a `CliError`. */
 export type OperatorSecret = { readonly secret?: string; readonly readSecret?: () => string };

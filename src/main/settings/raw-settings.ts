@@ -1,5 +1,5 @@
 /** Settings as they were written, each with its origin, and the error for a wrong one. It must never check a value. */
-import { hidePasswords } from "../../base/passwords.js";
+import { hidePasswords } from "../../base/passwords.ts";
 
 /** The sources of settings, the strongest first. The options of an embedded server count as its argument. */
 export const LAYERS = ["flag", "argument", "environment", "file", "default"] as const;

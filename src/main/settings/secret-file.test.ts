@@ -7,9 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { StorageFailure } from "../../core/storage/storage-failure.js";
-import type { Secret } from "../../grpc/tls/secret.js";
-import { openSecretFile, readSecretFile } from "./secret-file.js";
+import { StorageFailure } from "../../core/storage/storage-failure.ts";
+import type { Secret } from "../../grpc/tls/secret.ts";
+import { openSecretFile, readSecretFile } from "./secret-file.ts";
 
 function folder(context: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), "synod-secret-"));

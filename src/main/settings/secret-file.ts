@@ -5,13 +5,13 @@
 
 import { accessSync, constants, existsSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { InputTooLarge } from "../../base/limited-input.js";
-import { StorageFailure } from "../../core/storage/storage-failure.js";
-import { parseSecrets, SECRET_BYTES, type Secret } from "../../grpc/tls/secret.js";
-import { reasonOf } from "../../terminal/errors.js";
-import { readKeyText } from "../../terminal/input/file.js";
-import { homeDirectory } from "../../terminal/input/path.js";
-import { writeWholeSync } from "../../terminal/output/whole-file.js";
+import { InputTooLarge } from "../../base/limited-input.ts";
+import { StorageFailure } from "../../core/storage/storage-failure.ts";
+import { parseSecrets, SECRET_BYTES, type Secret } from "../../grpc/tls/secret.ts";
+import { reasonOf } from "../../terminal/errors.ts";
+import { readKeyText } from "../../terminal/input/file.ts";
+import { homeDirectory } from "../../terminal/input/path.ts";
+import { writeWholeSync } from "../../terminal/output/whole-file.ts";
 
 /** The variable that holds the secret itself, in place of a file. */
 export const SECRET_VARIABLE = "SYNOD_SECRET";

@@ -12,10 +12,10 @@ import {
   parseAddress,
   socketPathOf,
   splitAddress,
-} from "../../base/address.js";
-import { type ListenAddress, REPLICAS_MAX, type ServerConfig } from "../../core/server/terms/config.js";
-import { type Origin, type RawValue, SettingError, spelled } from "./raw-settings.js";
-import { settingNamed } from "./settings.js";
+} from "../../base/address.ts";
+import { type ListenAddress, REPLICAS_MAX, type ServerConfig } from "../../core/server/terms/config.ts";
+import { type Origin, type RawValue, SettingError, spelled } from "./raw-settings.ts";
+import { settingNamed } from "./settings.ts";
 
 /** The addresses as `ServerConfig` holds them. */
 export type ServerAddresses = Pick<

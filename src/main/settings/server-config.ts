@@ -4,18 +4,18 @@
  */
 import { hash } from "node:crypto";
 import { resolve } from "node:path";
-import { parseAddress } from "../../base/address.js";
-import { ambiguityNote, formatBytes, formatDuration, parseBytes, parseDuration } from "../../base/quantities.js";
-import { LIMITS, NAME_BYTES_MAX, type ScalarSettings, type ServerConfig } from "../../core/server/terms/config.js";
-import { bufferBytes, connectionsWithinMemory } from "../../core/server/terms/memory.js";
-import { machineMemoryBytes } from "../../grpc/machine-memory.js";
-import { audienceOf } from "./closing.js";
-import { connectionsWithin } from "./open-files.js";
-import { checkAll, merge, type Origin, type RawSettings, type RawValue, SettingError, spelled } from "./raw-settings.js";
-import { usualSecretFile } from "./secret-file.js";
-import { serverAddresses } from "./server-addresses.js";
-import { allowedFor, flagOf, SETTINGS, type Setting, settingNamed } from "./settings.js";
-import { tlsSettings } from "./tls-settings.js";
+import { parseAddress } from "../../base/address.ts";
+import { ambiguityNote, formatBytes, formatDuration, parseBytes, parseDuration } from "../../base/quantities.ts";
+import { LIMITS, NAME_BYTES_MAX, type ScalarSettings, type ServerConfig } from "../../core/server/terms/config.ts";
+import { bufferBytes, connectionsWithinMemory } from "../../core/server/terms/memory.ts";
+import { machineMemoryBytes } from "../../grpc/machine-memory.ts";
+import { audienceOf } from "./closing.ts";
+import { connectionsWithin } from "./open-files.ts";
+import { checkAll, merge, type Origin, type RawSettings, type RawValue, SettingError, spelled } from "./raw-settings.ts";
+import { usualSecretFile } from "./secret-file.ts";
+import { serverAddresses } from "./server-addresses.ts";
+import { allowedFor, flagOf, SETTINGS, type Setting, settingNamed } from "./settings.ts";
+import { tlsSettings } from "./tls-settings.ts";
 
 /** One line of `synod config show`. */
 export type ShownSetting = {

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { formatBytes, formatDuration, parseDuration } from "../../base/quantities.js";
-import { SETTINGS, type Setting, settingsBySubject } from "./settings.js";
+import { formatBytes, formatDuration, parseDuration } from "../../base/quantities.ts";
+import { SETTINGS, type Setting, settingsBySubject } from "./settings.ts";
 
 const PAGE = new URL("../../../../docs/reference/settings.md", import.meta.url);
 const HEAD = "| Setting | Default | Values | Meaning |\n|---|---|---|---|\n";

@@ -1,5 +1,5 @@
 /** The settings as people write them: their names in files, flags and variables, and the values that they may have. */
-import { NAME_BYTES_MAX, type NumberLimit, SETTING_TABLE, type SettingKind, type SettingScope } from "../../core/server/terms/config.js";
+import { NAME_BYTES_MAX, type NumberLimit, SETTING_TABLE, type SettingKind, type SettingScope } from "../../core/server/terms/config.ts";
 
 export type Setting = {
   /** As in the text format, snake case; the flag is `--kebab-case`, the variable `SYNOD_UPPER_CASE`. */

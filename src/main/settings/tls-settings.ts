@@ -1,11 +1,11 @@
 /** Checks the settings for TLS, and puts them together. One that has no effect must never pass without a warning. */
 import { join } from "node:path";
-import { hidePasswords } from "../../base/passwords.js";
-import { nearest } from "../../base/suggest.js";
-import type { CertificateFiles, ScalarSettings, ServerConfig } from "../../core/server/terms/config.js";
-import { SUITES, SUITES_OF_TLS_13 } from "../../grpc/tls/policy.js";
-import { type RawSettings, SettingError } from "./raw-settings.js";
-import { settingNamed } from "./settings.js";
+import { hidePasswords } from "../../base/passwords.ts";
+import { nearest } from "../../base/suggest.ts";
+import type { CertificateFiles, ScalarSettings, ServerConfig } from "../../core/server/terms/config.ts";
+import { SUITES, SUITES_OF_TLS_13 } from "../../grpc/tls/policy.ts";
+import { type RawSettings, SettingError } from "./raw-settings.ts";
+import { settingNamed } from "./settings.ts";
 
 type TlsSettings = Pick<
   ServerConfig,

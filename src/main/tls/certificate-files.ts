@@ -5,17 +5,17 @@
 
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
-import { decodeFile } from "../../base/encoding.js";
-import { messageOf } from "../../base/errors.js";
-import { InputTooLarge } from "../../base/limited-input.js";
-import { pemProblem } from "../../base/pem.js";
-import type { CertificateFiles } from "../../core/server/terms/config.js";
-import { StorageFailure } from "../../core/storage/storage-failure.js";
-import { PEM_CERTIFICATE } from "../../grpc/tls/chain.js";
-import type { KeyPair } from "../../grpc/tls/client.js";
-import { type Revoked, revokedInDer, revokedInPem } from "../../grpc/tls/revocation.js";
-import { readInput, readKeyText } from "../../terminal/input/file.js";
-import { ETCD_FILE_FLAGS } from "../settings/tls-settings.js";
+import { decodeFile } from "../../base/encoding.ts";
+import { messageOf } from "../../base/errors.ts";
+import { InputTooLarge } from "../../base/limited-input.ts";
+import { pemProblem } from "../../base/pem.ts";
+import type { CertificateFiles } from "../../core/server/terms/config.ts";
+import { StorageFailure } from "../../core/storage/storage-failure.ts";
+import { PEM_CERTIFICATE } from "../../grpc/tls/chain.ts";
+import type { KeyPair } from "../../grpc/tls/client.ts";
+import { type Revoked, revokedInDer, revokedInPem } from "../../grpc/tls/revocation.ts";
+import { readInput, readKeyText } from "../../terminal/input/file.ts";
+import { ETCD_FILE_FLAGS } from "../settings/tls-settings.ts";
 
 export type Certificates = {
   readonly own: KeyPair;

@@ -6,19 +6,19 @@
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import { ClientLog } from "../../api/rpc/client-log.js";
-import type { Random } from "../../core/ports/random.js";
-import type { CertificateFiles, ServerConfig } from "../../core/server/terms/config.js";
-import type { Logger } from "../../core/server/terms/logger.js";
-import { StorageFailure } from "../../core/storage/storage-failure.js";
-import type { GrpcServer } from "../../grpc/server.js";
-import type { Caller } from "../../grpc/terms/caller.js";
-import type { Metadata } from "../../grpc/terms/metadata.js";
-import type { Security } from "../../grpc/tls/client.js";
-import type { TlsPolicy } from "../../grpc/tls/policy.js";
-import { hintOf, parseSecrets, SECRET_BYTES, SECRET_CIPHER, type Secret, secretOf } from "../../grpc/tls/secret.js";
-import { TlsServer } from "../../grpc/tls/server.js";
-import { NodeClock } from "../adapters/node-clock.js";
+import { ClientLog } from "../../api/rpc/client-log.ts";
+import type { Random } from "../../core/ports/random.ts";
+import type { CertificateFiles, ServerConfig } from "../../core/server/terms/config.ts";
+import type { Logger } from "../../core/server/terms/logger.ts";
+import { StorageFailure } from "../../core/storage/storage-failure.ts";
+import type { GrpcServer } from "../../grpc/server.ts";
+import type { Caller } from "../../grpc/terms/caller.ts";
+import type { Metadata } from "../../grpc/terms/metadata.ts";
+import type { Security } from "../../grpc/tls/client.ts";
+import type { TlsPolicy } from "../../grpc/tls/policy.ts";
+import { hintOf, parseSecrets, SECRET_BYTES, SECRET_CIPHER, type Secret, secretOf } from "../../grpc/tls/secret.ts";
+import { TlsServer } from "../../grpc/tls/server.ts";
+import { NodeClock } from "../adapters/node-clock.ts";
 import {
   ExposedSecret,
   exposureOfSecret,
@@ -28,9 +28,9 @@ import {
   openSecretFile,
   readSecretFile,
   usualSecretFile,
-} from "../settings/secret-file.js";
-import { type Certificates, CLIENT_SETTINGS, type Dates, expiryText, PEER_SETTINGS, readCertificates } from "./certificate-files.js";
-import { type Following, type FollowOptions, follow } from "./follow.js";
+} from "../settings/secret-file.ts";
+import { type Certificates, CLIENT_SETTINGS, type Dates, expiryText, PEER_SETTINGS, readCertificates } from "./certificate-files.ts";
+import { type Following, type FollowOptions, follow } from "./follow.ts";
 
 /** The time limit of a TLS handshake, enough for a starved caller. Unfinished ones are the first to go when room or memory is needed. */
 const HANDSHAKE_MS_MAX = 120_000;

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { follow } from "./follow.js";
+import { follow } from "./follow.ts";
 
 test("a change before the first look at the file is noticed, and so is the next", { timeout: 60_000 }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "synod-follow-"));

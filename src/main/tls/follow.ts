@@ -3,7 +3,7 @@
  */
 import { stat } from "node:fs/promises";
 import { isDeepStrictEqual } from "node:util";
-import { StorageFailure } from "../../core/storage/storage-failure.js";
+import { StorageFailure } from "../../core/storage/storage-failure.ts";
 
 /** The interval between checks for a change. */
 const POLL_MS = 1000;

@@ -2,12 +2,12 @@
  * Tells servers from users where the TLS handshake cannot: a certificate that client_ca covers too, as under kubeadm, may be a user's. It
  * proves a server only together with the secret, or as a member. That member's host must be in it, or the member must vouch for it.
  */
-import { splitAddress } from "../../base/address.js";
-import type { PeerLinks } from "../../core/links/peer-links.js";
-import type { Caller, SharedCertificate } from "../../grpc/terms/caller.js";
-import { type Metadata, metadataGet } from "../../grpc/terms/metadata.js";
-import { runInHeaders } from "../adapters/grpc-peer-transport.js";
-import type { Credentials } from "./credentials.js";
+import { splitAddress } from "../../base/address.ts";
+import type { PeerLinks } from "../../core/links/peer-links.ts";
+import type { Caller, SharedCertificate } from "../../grpc/terms/caller.ts";
+import { type Metadata, metadataGet } from "../../grpc/terms/metadata.ts";
+import { runInHeaders } from "../adapters/grpc-peer-transport.ts";
+import type { Credentials } from "./credentials.ts";
 
 /** In the answer to a stream: the fingerprint of the certificate with which the answering server calls. */
 const CALLS_WITH = "synod-calls-with";

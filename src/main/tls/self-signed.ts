@@ -3,13 +3,13 @@
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { isWildcard, splitAddress } from "../../base/address.js";
-import type { CertificateFiles, ServerConfig } from "../../core/server/terms/config.js";
-import type { Logger } from "../../core/server/terms/logger.js";
-import { failureOf } from "../../core/storage/storage-failure.js";
-import { namesHost } from "../../grpc/tls/certificate.js";
-import { readInput } from "../../terminal/input/file.js";
-import { CLIENT_SETTINGS, expiryText, readCertificates } from "./certificate-files.js";
+import { isWildcard, splitAddress } from "../../base/address.ts";
+import type { CertificateFiles, ServerConfig } from "../../core/server/terms/config.ts";
+import type { Logger } from "../../core/server/terms/logger.ts";
+import { failureOf } from "../../core/storage/storage-failure.ts";
+import { namesHost } from "../../grpc/tls/certificate.ts";
+import { readInput } from "../../terminal/input/file.ts";
+import { CLIENT_SETTINGS, expiryText, readCertificates } from "./certificate-files.ts";
 
 const YEAR_MS = 365 * 24 * 3_600_000;
 
@@ -26,7 +26,7 @@ export async function provideSelfSigned(config: Config, log: Logger): Promise<vo
   if (isGood(files, hosts)) {
     return;
   }
-  const { sign } = await import("./x509.js");
+  const { sign } = await import("./x509.ts");
   const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
   const cert = await sign({ kind: "server", hosts }, privateKey, new Date(Date.now() + selfSignedYears * YEAR_MS));
   try {

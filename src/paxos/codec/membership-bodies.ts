@@ -2,10 +2,10 @@
  * The bodies of the membership messages as bytes, a writer and a reader for each, in the order of message.ts.
  * Used by the message codec alone; the bounds asserted when writing are those checked when reading.
  */
-import { assert, unreachable } from "../../base/assert.js";
-import { type ByteReader, type ByteWriter, MalformedBytes } from "../../base/bytes.js";
-import { readConfiguration, readLevel, readReplicaId, writeConfiguration } from "../terms/configuration.js";
-import type { Change, ChangeReply, JoinReply, MembershipChange } from "../terms/message.js";
+import { assert, unreachable } from "../../base/assert.ts";
+import { type ByteReader, type ByteWriter, MalformedBytes } from "../../base/bytes.ts";
+import { readConfiguration, readLevel, readReplicaId, writeConfiguration } from "../terms/configuration.ts";
+import type { Change, ChangeReply, JoinReply, MembershipChange } from "../terms/message.ts";
 import {
   readAddress,
   readClusterId,
@@ -15,7 +15,7 @@ import {
   readSlot,
   writeDiskId,
   writeLineage,
-} from "./message-fields.js";
+} from "./message-fields.ts";
 
 /** The number of each kind of change on the wire. Only add. */
 const CHANGE_KIND = {

@@ -2,13 +2,13 @@
  * The bodies of the longer peer messages as bytes, a writer and a reader for each, in the order of message.ts. Used by the
  * message codec alone. The bounds asserted when writing are those checked when reading.
  */
-import { assert } from "../../base/assert.js";
-import { type ByteReader, type ByteWriter, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
-import { LEVEL_MIN } from "../../base/levels.js";
-import { BATCH_PAYLOAD_MAX } from "../terms/batch.js";
-import { MEMBERS_MAX, readOrigin, readReplicaId } from "../terms/configuration.js";
-import { type Address, BOOTS_END, type ReplicaId, type Slot } from "../terms/ids.js";
-import { readLabel, writeLabel } from "../terms/label.js";
+import { assert } from "../../base/assert.ts";
+import { type ByteReader, type ByteWriter, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.ts";
+import { LEVEL_MIN } from "../../base/levels.ts";
+import { BATCH_PAYLOAD_MAX } from "../terms/batch.ts";
+import { MEMBERS_MAX, readOrigin, readReplicaId } from "../terms/configuration.ts";
+import { type Address, BOOTS_END, type ReplicaId, type Slot } from "../terms/ids.ts";
+import { readLabel, writeLabel } from "../terms/label.ts";
 import type {
   Accepted,
   CatchUpReply,
@@ -22,7 +22,7 @@ import type {
   PromiseEntry,
   PromiseReply,
   Reminder,
-} from "../terms/message.js";
+} from "../terms/message.ts";
 import {
   readAddress,
   readBallot,
@@ -41,7 +41,7 @@ import {
   writeHash,
   writeInform,
   writeOptionalBallot,
-} from "./message-fields.js";
+} from "./message-fields.ts";
 
 const NACK_REASON = { ballot: 0, granted: 1, noSpace: 2, behind: 3, failing: 5 } as const satisfies Record<NackReason, number>;
 const nackReasons: ReadonlyMap<number, NackReason> = new Map(

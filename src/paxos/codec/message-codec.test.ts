@@ -4,18 +4,18 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ByteWriter, MalformedBytes } from "../../base/bytes.js";
-import { nextInt, seedPrng } from "../../base/prng.js";
-import { sized } from "../../base/testing/run-settings.js";
-import { ballot } from "../terms/ballot.js";
-import { BATCH_PAYLOAD_MAX, commandsBatch } from "../terms/batch.js";
-import { type Configuration, genesisConfiguration, MEMBERS_MAX } from "../terms/configuration.js";
-import { address, clusterId, diskId, REPLICA_IDS_END, replicaId, SLOTS_END, slot } from "../terms/ids.js";
-import { type Header, type Message, PEER_VERSION } from "../terms/message.js";
-import { randomHeader, randomMessage } from "../testing/random-message.js";
-import { ACCEPTED_SLOTS_MAX, CATCH_UP_ENTRIES_MAX, PROMISE_ENTRIES_MAX, PROMISE_PARTS_MAX } from "./message-bodies.js";
-import { CHUNK_BYTES_MAX, decodeEnvelope, encodeEnvelope, MESSAGE_KIND, peekHelloVersion } from "./message-codec.js";
-import { ADDRESS_BYTES_MAX } from "./message-fields.js";
+import { ByteWriter, MalformedBytes } from "../../base/bytes.ts";
+import { nextInt, seedPrng } from "../../base/prng.ts";
+import { sized } from "../../base/testing/run-settings.ts";
+import { ballot } from "../terms/ballot.ts";
+import { BATCH_PAYLOAD_MAX, commandsBatch } from "../terms/batch.ts";
+import { type Configuration, genesisConfiguration, MEMBERS_MAX } from "../terms/configuration.ts";
+import { address, clusterId, diskId, REPLICA_IDS_END, replicaId, SLOTS_END, slot } from "../terms/ids.ts";
+import { type Header, type Message, PEER_VERSION } from "../terms/message.ts";
+import { randomHeader, randomMessage } from "../testing/random-message.ts";
+import { ACCEPTED_SLOTS_MAX, CATCH_UP_ENTRIES_MAX, PROMISE_ENTRIES_MAX, PROMISE_PARTS_MAX } from "./message-bodies.ts";
+import { CHUNK_BYTES_MAX, decodeEnvelope, encodeEnvelope, MESSAGE_KIND, peekHelloVersion } from "./message-codec.ts";
+import { ADDRESS_BYTES_MAX } from "./message-fields.ts";
 
 const KINDS = Object.keys(MESSAGE_KIND) as Message["kind"][];
 const HEADER: Header = { clusterId: clusterId(7n), lineage: { number: 1, random: 9n }, from: replicaId(1), epoch: 1 };

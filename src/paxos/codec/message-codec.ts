@@ -3,13 +3,13 @@
  * Payloads that are read are views into the input.
  * For any input, a reader throws MalformedBytes or returns a message; it must never judge a message: that is the core's part.
  */
-import { assert, unreachable } from "../../base/assert.js";
-import { ByteReader, ByteWriter, concatBytes, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
-import { isKnownLevel, LEVEL_MIN } from "../../base/levels.js";
-import { readConfiguration, readLevel, readReplicaId, writeConfiguration } from "../terms/configuration.js";
-import { EPOCHS_END } from "../terms/ids.js";
-import { type Header, type Message, PEER_VERSION, PRIORITY_MAX } from "../terms/message.js";
-import { readChange, readChangeReply, readJoinReply, writeChange, writeChangeReply, writeJoinReply } from "./membership-bodies.js";
+import { assert, unreachable } from "../../base/assert.ts";
+import { ByteReader, ByteWriter, concatBytes, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.ts";
+import { isKnownLevel, LEVEL_MIN } from "../../base/levels.ts";
+import { readConfiguration, readLevel, readReplicaId, writeConfiguration } from "../terms/configuration.ts";
+import { EPOCHS_END } from "../terms/ids.ts";
+import { type Header, type Message, PEER_VERSION, PRIORITY_MAX } from "../terms/message.ts";
+import { readChange, readChangeReply, readJoinReply, writeChange, writeChangeReply, writeJoinReply } from "./membership-bodies.ts";
 import {
   FORWARD_BYTES_MAX,
   readAccepted,
@@ -30,7 +30,7 @@ import {
   writePong,
   writePromise,
   writeReminder,
-} from "./message-bodies.js";
+} from "./message-bodies.ts";
 import {
   readAddress,
   readBallot,
@@ -50,7 +50,7 @@ import {
   writeLineage,
   writeOptionalBallot,
   writeSnapshotMeta,
-} from "./message-fields.js";
+} from "./message-fields.ts";
 
 /** The number of each kind on the wire. A number is never given to another kind; a new kind takes a new one. */
 export const MESSAGE_KIND = {

@@ -2,12 +2,12 @@
  * The fields that peer messages are made of, as bytes: ballots, hashes, batches, bounded lists. Used by the message codec
  * alone. A reader here never trusts a length and never throws anything but MalformedBytes, whatever it is given.
  */
-import { assert } from "../../base/assert.js";
-import { type ByteReader, type ByteWriter, MalformedBytes } from "../../base/bytes.js";
-import { type Hash64, hashOfWords, highWord, lowWord } from "../../base/hash64.js";
-import type { Ballot } from "../terms/ballot.js";
-import { BATCH_KIND, type Batch, decodeBatch } from "../terms/batch.js";
-import { readConfiguration, readReplicaId, writeConfiguration } from "../terms/configuration.js";
+import { assert } from "../../base/assert.ts";
+import { type ByteReader, type ByteWriter, MalformedBytes } from "../../base/bytes.ts";
+import { type Hash64, hashOfWords, highWord, lowWord } from "../../base/hash64.ts";
+import type { Ballot } from "../terms/ballot.ts";
+import { BATCH_KIND, type Batch, decodeBatch } from "../terms/batch.ts";
+import { readConfiguration, readReplicaId, writeConfiguration } from "../terms/configuration.ts";
 import {
   type Address,
   type ClusterId,
@@ -19,8 +19,8 @@ import {
   SLOTS_END,
   type Slot,
   slot,
-} from "../terms/ids.js";
-import type { InformPart, SnapshotMeta } from "../terms/message.js";
+} from "../terms/ids.ts";
+import type { InformPart, SnapshotMeta } from "../terms/message.ts";
 
 /** Longest address, in bytes of UTF-8: a DNS name of 255 and a port. */
 export const ADDRESS_BYTES_MAX = 300;

@@ -5,12 +5,12 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";
-import { nextInt, seedPrng } from "../../base/prng.js";
-import { sized } from "../../base/testing/run-settings.js";
-import type { WalRecord } from "../terms/record.js";
-import { RECORD_KINDS, randomRecord } from "../testing/random-record.js";
-import { EARLIER_KIND, RECORD_KIND, readRecord, writeRecord } from "./record-codec.js";
+import { ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.ts";
+import { nextInt, seedPrng } from "../../base/prng.ts";
+import { sized } from "../../base/testing/run-settings.ts";
+import type { WalRecord } from "../terms/record.ts";
+import { RECORD_KINDS, randomRecord } from "../testing/random-record.ts";
+import { EARLIER_KIND, RECORD_KIND, readRecord, writeRecord } from "./record-codec.ts";
 
 const ROUNDS = sized({ short: 12, full: 60 });
 

@@ -3,11 +3,11 @@
  * length, so records follow one another and the caller must know how many there are. A reader throws MalformedBytes on anything else, and
  * must never judge what a record means: that is applyRecord's part.
  */
-import { unreachable } from "../../base/assert.js";
-import { type ByteReader, type ByteWriter, MalformedBytes } from "../../base/bytes.js";
-import { readConfiguration, readLevel, readReplicaId, writeConfiguration } from "../terms/configuration.js";
-import { BOOTS_END } from "../terms/ids.js";
-import type { QuarantineCause, WalRecord } from "../terms/record.js";
+import { unreachable } from "../../base/assert.ts";
+import { type ByteReader, type ByteWriter, MalformedBytes } from "../../base/bytes.ts";
+import { readConfiguration, readLevel, readReplicaId, writeConfiguration } from "../terms/configuration.ts";
+import { BOOTS_END } from "../terms/ids.ts";
+import type { QuarantineCause, WalRecord } from "../terms/record.ts";
 import {
   readBallot,
   readBatch,
@@ -23,7 +23,7 @@ import {
   writeHash,
   writeLineage,
   writeSnapshotMeta,
-} from "./message-fields.js";
+} from "./message-fields.ts";
 
 /** The number of each kind on disk. A number is never given to another kind; a new kind takes a new one and a new format version. */
 export const RECORD_KIND = {

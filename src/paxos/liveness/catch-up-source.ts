@@ -1,10 +1,10 @@
 /** Serves a peer that catches up (PROTOCOL §1.7): with decided entries, or with the chunks of a snapshot. */
-import { present } from "../../base/assert.js";
-import { bytesFrom, chainAt, decidedDigest, needsSnapshot, trimLog, valueAt } from "../safety/log.js";
-import { slot as asSlot, SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
-import type { CatchUp, SnapshotMeta, SnapshotRequest } from "../terms/message.js";
-import { headerOf, type Outbox, persist, send } from "../terms/outbox.js";
-import { micros, type Peer, type ReplicaState } from "../terms/state.js";
+import { present } from "../../base/assert.ts";
+import { bytesFrom, chainAt, decidedDigest, needsSnapshot, trimLog, valueAt } from "../safety/log.ts";
+import { slot as asSlot, SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.ts";
+import type { CatchUp, SnapshotMeta, SnapshotRequest } from "../terms/message.ts";
+import { headerOf, type Outbox, persist, send } from "../terms/outbox.ts";
+import { micros, type Peer, type ReplicaState } from "../terms/state.ts";
 
 /** Payload bytes and entries of one CatchUpReply. */
 export const CATCH_UP_BYTES = 1024 * 1024;

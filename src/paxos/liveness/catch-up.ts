@@ -3,21 +3,21 @@
  * a snapshot if the log was trimmed. The chain is checked before the decided slot advances. One peer serves at a time, with as
  * many replies or chunks under way as keep its link busy.
  */
-import { present } from "../../base/assert.js";
-import { crc32c } from "../../base/crc32c.js";
-import { crc32 } from "../../base/native.js";
-import { installSnapshot, learnEntries } from "../safety/learner.js";
-import { awaitsSnapshot, isLoading, needsSnapshot } from "../safety/log.js";
-import { patienceWithLink } from "../safety/patience.js";
-import { isKin, peerOf, votes } from "../safety/peers.js";
-import { isHeard, takesNoValues } from "../safety/suspicion.js";
-import { slot as asSlot, type Micros, SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
-import type { CatchUpReply, SnapshotChunk, SnapshotMeta, SnapshotOffer } from "../terms/message.js";
-import { isNamed, notice, type Outbox, send } from "../terms/outbox.js";
-import { highestHeld } from "../terms/record.js";
-import { micros, type Peer, type Receiving, type ReplicaState } from "../terms/state.js";
-import { CATCH_UP_BYTES, PARTS_AHEAD_MAX } from "./catch-up-source.js";
-import { forgetComparisons } from "./log-comparison.js";
+import { present } from "../../base/assert.ts";
+import { crc32c } from "../../base/crc32c.ts";
+import { crc32 } from "../../base/native.ts";
+import { installSnapshot, learnEntries } from "../safety/learner.ts";
+import { awaitsSnapshot, isLoading, needsSnapshot } from "../safety/log.ts";
+import { patienceWithLink } from "../safety/patience.ts";
+import { isKin, peerOf, votes } from "../safety/peers.ts";
+import { isHeard, takesNoValues } from "../safety/suspicion.ts";
+import { slot as asSlot, type Micros, SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.ts";
+import type { CatchUpReply, SnapshotChunk, SnapshotMeta, SnapshotOffer } from "../terms/message.ts";
+import { isNamed, notice, type Outbox, send } from "../terms/outbox.ts";
+import { highestHeld } from "../terms/record.ts";
+import { micros, type Peer, type Receiving, type ReplicaState } from "../terms/state.ts";
+import { CATCH_UP_BYTES, PARTS_AHEAD_MAX } from "./catch-up-source.ts";
+import { forgetComparisons } from "./log-comparison.ts";
 
 /** Timeout after which another peer is asked, ms. For slow links it doubles with each failure, and halves with each success. */
 const ASK_TIMEOUT_MS = 500;

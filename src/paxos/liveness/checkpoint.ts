@@ -3,14 +3,14 @@
  * Equal slots must show equal hashes (invariants 21 and 36); a replica that differs from a majority goes into quarantine (PROTOCOL §6).
  */
 
-import type { Hash64 } from "../../base/hash64.js";
-import { chainAt, currentConfiguration } from "../safety/log.js";
-import { hasQuorum } from "../safety/peers.js";
-import { enterQuarantine } from "../safety/quarantine.js";
-import type { Slot } from "../terms/ids.js";
-import type { Ping } from "../terms/message.js";
-import { notice, type Outbox } from "../terms/outbox.js";
-import type { Peer, ReplicaState } from "../terms/state.js";
+import type { Hash64 } from "../../base/hash64.ts";
+import { chainAt, currentConfiguration } from "../safety/log.ts";
+import { hasQuorum } from "../safety/peers.ts";
+import { enterQuarantine } from "../safety/quarantine.ts";
+import type { Slot } from "../terms/ids.ts";
+import type { Ping } from "../terms/message.ts";
+import { notice, type Outbox } from "../terms/outbox.ts";
+import type { Peer, ReplicaState } from "../terms/state.ts";
 
 /** Slots between two comparisons. */
 export const CHECKPOINT_SLOTS = 4096;

@@ -2,21 +2,21 @@
  * Election by self-nomination (PROTOCOL §2.2): which replicas may stand, and how long they wait between attempts. A pre-vote keeps a
  * returning or half-connected server from disturbing a working coordinator. A wrong decision here costs time, never agreement.
  */
-import { nextInt } from "../../base/prng.js";
-import { nack, onPrepare } from "../safety/acceptor.js";
-import { hasRoundLeft, startCandidacy } from "../safety/candidate.js";
-import { awaitsSnapshot, isLoading } from "../safety/log.js";
-import { patienceWithBatches, recentLongest } from "../safety/patience.js";
-import { awaitedJoiners, hasIdentity, hasQuorum, isFounded, otherVoters, votes } from "../safety/peers.js";
-import { isDiskOk, isHeard, longestDelay, ownDiskTime } from "../safety/suspicion.js";
-import { BALLOT_ZERO, compareBallots, equalBallots } from "../terms/ballot.js";
-import { type Micros, slot } from "../terms/ids.js";
-import type { Handover, Nack, Pong, Prepare, PromiseReply } from "../terms/message.js";
-import type { Outbox } from "../terms/outbox.js";
-import { micros, NEVER, type Peer, type ReplicaState } from "../terms/state.js";
-import { currentGrant, rankedDelay } from "./grant.js";
-import { sendPing } from "./ping.js";
-import { expectAnswer, forgetResends, settleResend } from "./resend.js";
+import { nextInt } from "../../base/prng.ts";
+import { nack, onPrepare } from "../safety/acceptor.ts";
+import { hasRoundLeft, startCandidacy } from "../safety/candidate.ts";
+import { awaitsSnapshot, isLoading } from "../safety/log.ts";
+import { patienceWithBatches, recentLongest } from "../safety/patience.ts";
+import { awaitedJoiners, hasIdentity, hasQuorum, isFounded, otherVoters, votes } from "../safety/peers.ts";
+import { isDiskOk, isHeard, longestDelay, ownDiskTime } from "../safety/suspicion.ts";
+import { BALLOT_ZERO, compareBallots, equalBallots } from "../terms/ballot.ts";
+import { type Micros, slot } from "../terms/ids.ts";
+import type { Handover, Nack, Pong, Prepare, PromiseReply } from "../terms/message.ts";
+import type { Outbox } from "../terms/outbox.ts";
+import { micros, NEVER, type Peer, type ReplicaState } from "../terms/state.ts";
+import { currentGrant, rankedDelay } from "./grant.ts";
+import { sendPing } from "./ping.ts";
+import { expectAnswer, forgetResends, settleResend } from "./resend.ts";
 
 /** Wait after a failed attempt, ms, doubled with each further one up to RETRY_MS_MAX; from 0 when the coordinator is gone. */
 const RETRY_MS = { from: 50, end: 350 } as const;

@@ -2,15 +2,15 @@
  * A grant is an acceptor's commitment to refuse other candidates for a while, so that a working coordinator is not deposed (PROTOCOL §2.2).
  * Safety never depends on grants. Only a Propose or Ping of an active coordinator creates or renews one (invariant 38).
  */
-import { assert } from "../../base/assert.js";
-import { nextInt } from "../../base/prng.js";
-import { currentConfiguration } from "../safety/log.js";
-import { patienceWith } from "../safety/patience.js";
-import { hasQuorum, isCounted, otherVoters, peerOf, sameCluster } from "../safety/peers.js";
-import { isDiskOk, isLive } from "../safety/suspicion.js";
-import { type Ballot, compareBallots } from "../terms/ballot.js";
-import type { Address, Micros, ReplicaId } from "../terms/ids.js";
-import { micros, type Peer, type ReplicaState } from "../terms/state.js";
+import { assert } from "../../base/assert.ts";
+import { nextInt } from "../../base/prng.ts";
+import { currentConfiguration } from "../safety/log.ts";
+import { patienceWith } from "../safety/patience.ts";
+import { hasQuorum, isCounted, otherVoters, peerOf, sameCluster } from "../safety/peers.ts";
+import { isDiskOk, isLive } from "../safety/suspicion.ts";
+import { type Ballot, compareBallots } from "../terms/ballot.ts";
+import type { Address, Micros, ReplicaId } from "../terms/ids.ts";
+import { micros, type Peer, type ReplicaState } from "../terms/state.ts";
 
 /** Bounds of the wait beyond the grant before nominating against a silent coordinator, ms. */
 const SILENT_WAIT_MS = { from: 50, end: 350 } as const;

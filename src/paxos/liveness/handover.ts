@@ -3,16 +3,16 @@
  * to the most advanced voter, or, after a change of the voters, to this replica. The old ballot's proposals are decided first.
  */
 
-import { unsettledVoters } from "../membership/settling.js";
-import { hasRoundLeft, startCandidacy } from "../safety/candidate.js";
-import { isCounted, otherVoters, peerOf, votes } from "../safety/peers.js";
-import { stepDown } from "../safety/proposer.js";
-import { isHeard } from "../safety/suspicion.js";
-import type { Address } from "../terms/ids.js";
-import { type Outbox, send } from "../terms/outbox.js";
-import { type Coordinator, micros, NOT_DUE, type Peer, type ReplicaState } from "../terms/state.js";
-import { waitAtLeast } from "./election.js";
-import { sendInform, sendPing } from "./ping.js";
+import { unsettledVoters } from "../membership/settling.ts";
+import { hasRoundLeft, startCandidacy } from "../safety/candidate.ts";
+import { isCounted, otherVoters, peerOf, votes } from "../safety/peers.ts";
+import { stepDown } from "../safety/proposer.ts";
+import { isHeard } from "../safety/suspicion.ts";
+import type { Address } from "../terms/ids.ts";
+import { type Outbox, send } from "../terms/outbox.ts";
+import { type Coordinator, micros, NOT_DUE, type Peer, type ReplicaState } from "../terms/state.ts";
+import { waitAtLeast } from "./election.ts";
+import { sendInform, sendPing } from "./ping.ts";
 
 /** How long a handover waits for the window to be decided, ms (PROTOCOL §2.5). */
 const HANDOVER_WAIT_MS = 1000;

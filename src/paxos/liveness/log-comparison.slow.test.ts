@@ -5,8 +5,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nextInt, type Prng, seedPrng } from "../../base/prng.js";
-import { runTranscript } from "../testing/transcript.js";
+import { nextInt, type Prng, seedPrng } from "../../base/prng.ts";
+import { runTranscript } from "../testing/transcript.ts";
 
 const DIALOGUES = 150;
 const COMMANDS = 30;

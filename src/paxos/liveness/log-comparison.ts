@@ -3,15 +3,15 @@
  * changes, so a difference means that some disk forgot an acceptance. Two servers that differ stop counting each other. A server goes into
  * quarantine only if more than half of the voters share a different chain, never because of one dissenter.
  */
-import type { Hash64 } from "../../base/hash64.js";
-import { chainAt, currentConfiguration } from "../safety/log.js";
-import { isListed, otherVoters } from "../safety/peers.js";
-import { enterQuarantine } from "../safety/quarantine.js";
-import { isHeard } from "../safety/suspicion.js";
-import { type ReplicaId, SLOT_ZERO, type Slot } from "../terms/ids.js";
-import type { Pong } from "../terms/message.js";
-import { notice, type Outbox } from "../terms/outbox.js";
-import { micros, type Peer, type ReplicaState } from "../terms/state.js";
+import type { Hash64 } from "../../base/hash64.ts";
+import { chainAt, currentConfiguration } from "../safety/log.ts";
+import { isListed, otherVoters } from "../safety/peers.ts";
+import { enterQuarantine } from "../safety/quarantine.ts";
+import { isHeard } from "../safety/suspicion.ts";
+import { type ReplicaId, SLOT_ZERO, type Slot } from "../terms/ids.ts";
+import type { Pong } from "../terms/message.ts";
+import { notice, type Outbox } from "../terms/outbox.ts";
+import { micros, type Peer, type ReplicaState } from "../terms/state.ts";
 
 /**
  * The slot that the next Ping asks about; 0 if the last comparison is less than pingMs old, or there is nothing to compare.

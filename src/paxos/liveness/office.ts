@@ -2,22 +2,22 @@
  * The coordinator's duties besides proposing and counting (PROTOCOL §1.5, §1.6). It announces its new ballot and its decisions, and gives
  * way when another voter can do better. A wrong guess here costs an election, never agreement.
  */
-import { nextInt } from "../../base/prng.js";
-import { watchedOf } from "../membership/autopilot.js";
-import { patienceWith, patienceWithBatches } from "../safety/patience.js";
-import { hasQuorum, isCounted, otherVoters, peerOf, quorumWithMe } from "../safety/peers.js";
-import { stepDown } from "../safety/proposer.js";
-import { isDiskOk, isHeard, isLive, longestDelay, supports, unsyncedFor } from "../safety/suspicion.js";
-import { isVoter } from "../terms/configuration.js";
-import type { Micros, ReplicaId } from "../terms/ids.js";
-import type { Outbox } from "../terms/outbox.js";
-import { type Coordinator, type Facts, micros, NOT_DUE, type Peer, type ReplicaState } from "../terms/state.js";
-import { letOthersTry, RETRY_GONE_MS_END, waitAtLeast } from "./election.js";
-import { endOwnGrant } from "./grant.js";
-import { beginHandover, hasSuccessor } from "./handover.js";
-import { sendInform, sendPing } from "./ping.js";
-import { returnReads } from "./read-index.js";
-import { expectAcceptances, forgetResends, settleResend } from "./resend.js";
+import { nextInt } from "../../base/prng.ts";
+import { watchedOf } from "../membership/autopilot.ts";
+import { patienceWith, patienceWithBatches } from "../safety/patience.ts";
+import { hasQuorum, isCounted, otherVoters, peerOf, quorumWithMe } from "../safety/peers.ts";
+import { stepDown } from "../safety/proposer.ts";
+import { isDiskOk, isHeard, isLive, longestDelay, supports, unsyncedFor } from "../safety/suspicion.ts";
+import { isVoter } from "../terms/configuration.ts";
+import type { Micros, ReplicaId } from "../terms/ids.ts";
+import type { Outbox } from "../terms/outbox.ts";
+import { type Coordinator, type Facts, micros, NOT_DUE, type Peer, type ReplicaState } from "../terms/state.ts";
+import { letOthersTry, RETRY_GONE_MS_END, waitAtLeast } from "./election.ts";
+import { endOwnGrant } from "./grant.ts";
+import { beginHandover, hasSuccessor } from "./handover.ts";
+import { sendInform, sendPing } from "./ping.ts";
+import { returnReads } from "./read-index.ts";
+import { expectAcceptances, forgetResends, settleResend } from "./resend.ts";
 
 /** The coordinator steps down if its oldest proposal is stuck for at least this long, ms. */
 const STUCK_MS = 2000;

@@ -2,25 +2,25 @@
  * Handles Ping and Pong (PROTOCOL §2.1): notes what the sender knows, follows a coordinator, and counts answers for reads and pre-votes.
  * Neither message is ever a vote.
  */
-import { present } from "../../base/assert.js";
-import { acknowledgeEntry } from "../membership/settling.js";
-import { onInform } from "../safety/learner.js";
-import { differsAt } from "../safety/log.js";
-import { noteRoundTrip } from "../safety/patience.js";
-import { hasIdentity, isCounted } from "../safety/peers.js";
-import { stepDownIfBelow } from "../safety/proposer.js";
-import { isQuarantined } from "../safety/quarantine.js";
-import { ownDisk } from "../safety/suspicion.js";
-import { BALLOT_ZERO, compareBallots, equalBallots } from "../terms/ballot.js";
-import type { Ping, Pong } from "../terms/message.js";
-import { type Outbox, send } from "../terms/outbox.js";
-import { type Peer, type ReplicaState, smoothed } from "../terms/state.js";
-import { compareCheckpoint } from "./checkpoint.js";
-import { notePromised, onPreVotePong } from "./election.js";
-import { currentGrant, renewGrant } from "./grant.js";
-import { compareLogs, tellChain } from "./log-comparison.js";
-import { heardReplicas } from "./ping.js";
-import { onReadPong } from "./read-index.js";
+import { present } from "../../base/assert.ts";
+import { acknowledgeEntry } from "../membership/settling.ts";
+import { onInform } from "../safety/learner.ts";
+import { differsAt } from "../safety/log.ts";
+import { noteRoundTrip } from "../safety/patience.ts";
+import { hasIdentity, isCounted } from "../safety/peers.ts";
+import { stepDownIfBelow } from "../safety/proposer.ts";
+import { isQuarantined } from "../safety/quarantine.ts";
+import { ownDisk } from "../safety/suspicion.ts";
+import { BALLOT_ZERO, compareBallots, equalBallots } from "../terms/ballot.ts";
+import type { Ping, Pong } from "../terms/message.ts";
+import { type Outbox, send } from "../terms/outbox.ts";
+import { type Peer, type ReplicaState, smoothed } from "../terms/state.ts";
+import { compareCheckpoint } from "./checkpoint.ts";
+import { notePromised, onPreVotePong } from "./election.ts";
+import { currentGrant, renewGrant } from "./grant.ts";
+import { compareLogs, tellChain } from "./log-comparison.ts";
+import { heardReplicas } from "./ping.ts";
+import { onReadPong } from "./read-index.ts";
 
 export function onPing(state: ReplicaState, out: Outbox, peer: Peer, ping: Ping): void {
   const inform = ping.coordinator?.inform;

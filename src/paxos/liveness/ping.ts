@@ -2,18 +2,18 @@
  * The Ping that every replica sends to every other (PROTOCOL §2.1). It detects failures, renews grants, announces decisions, and carries
  * read rounds and pre-votes. A Pong shows that a replica is live, and is never a vote.
  */
-import { present } from "../../base/assert.js";
-import { settlingSlot } from "../membership/settling.js";
-import { informPart } from "../safety/log.js";
-import { shrinkDelays } from "../safety/patience.js";
-import { isCounted, otherVoters } from "../safety/peers.js";
-import { isHeard } from "../safety/suspicion.js";
-import { type Address, type Micros, SLOT_ZERO } from "../terms/ids.js";
-import type { Ping, Pong } from "../terms/message.js";
-import { type Outbox, send } from "../terms/outbox.js";
-import { micros, NOT_DUE, type Peer, type ReplicaState } from "../terms/state.js";
-import { currentGrant, renewGrant } from "./grant.js";
-import { askForChains } from "./log-comparison.js";
+import { present } from "../../base/assert.ts";
+import { settlingSlot } from "../membership/settling.ts";
+import { informPart } from "../safety/log.ts";
+import { shrinkDelays } from "../safety/patience.ts";
+import { isCounted, otherVoters } from "../safety/peers.ts";
+import { isHeard } from "../safety/suspicion.ts";
+import { type Address, type Micros, SLOT_ZERO } from "../terms/ids.ts";
+import type { Ping, Pong } from "../terms/message.ts";
+import { type Outbox, send } from "../terms/outbox.ts";
+import { micros, NOT_DUE, type Peer, type ReplicaState } from "../terms/state.ts";
+import { currentGrant, renewGrant } from "./grant.ts";
+import { askForChains } from "./log-comparison.ts";
 
 /** This many Pings are remembered however old, a minute's worth: a very late Pong is how we learn that our timeouts are too short. */
 const PINGS_KEPT = 600;

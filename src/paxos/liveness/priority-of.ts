@@ -1,5 +1,5 @@
 /** The priorities of this server and its peers (PROTOCOL §2.6). */
-import type { Peer, ReplicaState } from "../terms/state.js";
+import type { Peer, ReplicaState } from "../terms/state.ts";
 
 /** What the peer has announced in its current life; 0 if nothing. */
 export function priorityOf({ claim, hello }: Peer): number {

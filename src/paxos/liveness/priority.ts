@@ -3,22 +3,22 @@
  * priorities. A wrong guess here costs an election, never agreement.
  */
 
-import { doubledWait, STABLE_MS_MAX } from "../membership/autopilot.js";
-import { isCaughtUp } from "../membership/fitness.js";
-import { isSettled } from "../membership/settling.js";
-import { peersAtLevel } from "../membership/upgrade.js";
-import { hasSkippedSnapshot } from "../safety/log.js";
-import { otherVoters, policyOf, votes } from "../safety/peers.js";
-import { hasStoppedAccepting, isLive } from "../safety/suspicion.js";
-import type { Address } from "../terms/ids.js";
-import type { Priority } from "../terms/message.js";
-import { type Outbox, send } from "../terms/outbox.js";
-import { micros, type Peer, type ReplicaState } from "../terms/state.js";
-import { followedCoordinator } from "./grant.js";
-import { beginHandover } from "./handover.js";
-import { hasStalledLately, isAbler } from "./office.js";
-import { pingSome } from "./ping.js";
-import { ownPriority, priorityOf } from "./priority-of.js";
+import { doubledWait, STABLE_MS_MAX } from "../membership/autopilot.ts";
+import { isCaughtUp } from "../membership/fitness.ts";
+import { isSettled } from "../membership/settling.ts";
+import { peersAtLevel } from "../membership/upgrade.ts";
+import { hasSkippedSnapshot } from "../safety/log.ts";
+import { otherVoters, policyOf, votes } from "../safety/peers.ts";
+import { hasStoppedAccepting, isLive } from "../safety/suspicion.ts";
+import type { Address } from "../terms/ids.ts";
+import type { Priority } from "../terms/message.ts";
+import { type Outbox, send } from "../terms/outbox.ts";
+import { micros, type Peer, type ReplicaState } from "../terms/state.ts";
+import { followedCoordinator } from "./grant.ts";
+import { beginHandover } from "./handover.ts";
+import { hasStalledLately, isAbler } from "./office.ts";
+import { pingSome } from "./ping.ts";
+import { ownPriority, priorityOf } from "./priority-of.ts";
 
 /** How long an operator's choice of a lower priority stands, ms. */
 const PAUSE_MS = 300_000;

@@ -3,16 +3,16 @@
  * confirms that no quorum had promised a higher ballot. Any server that has applied that slot may answer, and other servers ask the
  * coordinator for it. A read must never join a round that started before the read arrived.
  */
-import { assert } from "../../base/assert.js";
-import { hasQuorum, isCounted, lifeOf, otherVoters, quorumWithMe } from "../safety/peers.js";
-import { isLive } from "../safety/suspicion.js";
-import { compareBallots, equalBallots } from "../terms/ballot.js";
-import type { Address, Micros } from "../terms/ids.js";
-import type { Pong, ReadIndex, ReadIndexReply, SupportedRead } from "../terms/message.js";
-import { type Outbox, send } from "../terms/outbox.js";
-import { type Coordinator, micros, NOT_DUE, type Peer, type ReadRequest, type ReadRound, type ReplicaState } from "../terms/state.js";
-import { followedCoordinator } from "./grant.js";
-import { hasAnswered, pingSome, sendInform, sendPing } from "./ping.js";
+import { assert } from "../../base/assert.ts";
+import { hasQuorum, isCounted, lifeOf, otherVoters, quorumWithMe } from "../safety/peers.ts";
+import { isLive } from "../safety/suspicion.ts";
+import { compareBallots, equalBallots } from "../terms/ballot.ts";
+import type { Address, Micros } from "../terms/ids.ts";
+import type { Pong, ReadIndex, ReadIndexReply, SupportedRead } from "../terms/message.ts";
+import { type Outbox, send } from "../terms/outbox.ts";
+import { type Coordinator, micros, NOT_DUE, type Peer, type ReadRequest, type ReadRound, type ReplicaState } from "../terms/state.ts";
+import { followedCoordinator } from "./grant.ts";
+import { hasAnswered, pingSome, sendInform, sendPing } from "./ping.ts";
 
 /** Rounds whose late Pongs may still answer their reads. */
 const ROUNDS_MAX = 8;

@@ -4,15 +4,15 @@
  * The link drops one whose first copy is still under way (src/core/links/pacer.ts).
  */
 
-import { currentConfiguration, informPart } from "../safety/log.js";
-import { baseWait, RESEND_MS_MAX, RESEND_MS_MIN, transferTime } from "../safety/patience.js";
-import { otherAcceptors, otherVoters, peerOf } from "../safety/peers.js";
-import { isHeard } from "../safety/suspicion.js";
-import { equalBallots } from "../terms/ballot.js";
-import { type Micros, SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
-import type { Accepted } from "../terms/message.js";
-import { type Outbox, persist, send } from "../terms/outbox.js";
-import { micros, NOT_DUE, type Peer, type Proposal, type ReplicaState } from "../terms/state.js";
+import { currentConfiguration, informPart } from "../safety/log.ts";
+import { baseWait, RESEND_MS_MAX, RESEND_MS_MIN, transferTime } from "../safety/patience.ts";
+import { otherAcceptors, otherVoters, peerOf } from "../safety/peers.ts";
+import { isHeard } from "../safety/suspicion.ts";
+import { equalBallots } from "../terms/ballot.ts";
+import { type Micros, SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.ts";
+import type { Accepted } from "../terms/message.ts";
+import { type Outbox, persist, send } from "../terms/outbox.ts";
+import { micros, NOT_DUE, type Peer, type Proposal, type ReplicaState } from "../terms/state.ts";
 
 const FAILING_MS_MIN = 2;
 const FAILING_MS_MAX = 50;

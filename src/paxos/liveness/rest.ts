@@ -3,11 +3,11 @@
  * rest sleeps until its next Ping. A wrong answer here delays a retry until then, and no longer.
  */
 
-import { RESEND_MS_MIN } from "../safety/patience.js";
-import { peerOf } from "../safety/peers.js";
-import { micros, type ReplicaState } from "../terms/state.js";
-import { highestKnownDecided } from "./catch-up.js";
-import { currentGrant } from "./grant.js";
+import { RESEND_MS_MIN } from "../safety/patience.ts";
+import { peerOf } from "../safety/peers.ts";
+import { micros, type ReplicaState } from "../terms/state.ts";
+import { highestKnownDecided } from "./catch-up.ts";
+import { currentGrant } from "./grant.ts";
 
 /** A coordinator that was not heard for this many Ping intervals may be lost. */
 const SILENT_PINGS = 2;

@@ -4,24 +4,24 @@
  *
  * Each change is decided through the log, so a wrong guess costs a needless change, never agreement.
  */
-import { present } from "../../base/assert.js";
-import { canShrink } from "../../base/shrinking.js";
-import { beginHandover, hasSuccessor } from "../liveness/handover.js";
-import { currentConfiguration } from "../safety/log.js";
-import { isCounted, otherVoters, peerOf, policyOf } from "../safety/peers.js";
-import { propose } from "../safety/proposer.js";
-import { isHeard, isLive, supports } from "../safety/suspicion.js";
-import { configurationBatch } from "../terms/batch.js";
-import { isVoter, type RosterEntry, rosterEntry } from "../terms/configuration.js";
-import { type Micros, type ReplicaId, SLOT_ZERO } from "../terms/ids.js";
-import { notice, type Outbox } from "../terms/outbox.js";
-import { type Candidate, micros, type Peer, type ReplicaState, type Watched } from "../terms/state.js";
-import { applyChange } from "./change.js";
-import { pumpChanges } from "./change-requests.js";
-import { hasLiveQuorum, isCaughtUp, isUnfit, mayChange } from "./fitness.js";
-import { withLabels } from "./labels.js";
-import { concludeSettling, newestEntrySlot } from "./settling.js";
-import { changeForStop, isNeeded } from "./stopping.js";
+import { present } from "../../base/assert.ts";
+import { canShrink } from "../../base/shrinking.ts";
+import { beginHandover, hasSuccessor } from "../liveness/handover.ts";
+import { currentConfiguration } from "../safety/log.ts";
+import { isCounted, otherVoters, peerOf, policyOf } from "../safety/peers.ts";
+import { propose } from "../safety/proposer.ts";
+import { isHeard, isLive, supports } from "../safety/suspicion.ts";
+import { configurationBatch } from "../terms/batch.ts";
+import { isVoter, type RosterEntry, rosterEntry } from "../terms/configuration.ts";
+import { type Micros, type ReplicaId, SLOT_ZERO } from "../terms/ids.ts";
+import { notice, type Outbox } from "../terms/outbox.ts";
+import { type Candidate, micros, type Peer, type ReplicaState, type Watched } from "../terms/state.ts";
+import { applyChange } from "./change.ts";
+import { pumpChanges } from "./change-requests.ts";
+import { hasLiveQuorum, isCaughtUp, isUnfit, mayChange } from "./fitness.ts";
+import { withLabels } from "./labels.ts";
+import { concludeSettling, newestEntrySlot } from "./settling.ts";
+import { changeForStop, isNeeded } from "./stopping.ts";
 
 /** The wait before a vote is given back doubles with each time it was lost, up to this, ms. */
 export const STABLE_MS_MAX = 300_000;

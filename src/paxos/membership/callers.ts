@@ -5,20 +5,20 @@
  * A call alone proves nothing, because servers also dial addresses that only their settings name. So the founder asks each caller, with
  * the Hello of a new server, and the JoinReply says whether the caller's roster lists this address.
  */
-import { hasIdentity, isFounder, isLoneFounder } from "../safety/peers.js";
-import { stepDown } from "../safety/proposer.js";
-import { enterQuarantine } from "../safety/quarantine.js";
-import { type Address, NO_CLUSTER, NO_LINEAGE, SLOT_ZERO, slot, UNASSIGNED } from "../terms/ids.js";
-import type { Header, Hello, JoinReply } from "../terms/message.js";
-import { notice, type Outbox } from "../terms/outbox.js";
-import { type Caller, micros, type ReplicaState } from "../terms/state.js";
-import { claimedText } from "../views/founding.js";
-import { onHello, plainHello } from "./founding.js";
-import { SILENT_MS } from "./hello-timing.js";
-import { onJoinReply } from "./joining.js";
-import { fingerprintOf } from "./restored.js";
-import { addPeer, PEERS_MAX } from "./strangers.js";
-import { awaitsToken, hasOtherToken, noteToken } from "./token.js";
+import { hasIdentity, isFounder, isLoneFounder } from "../safety/peers.ts";
+import { stepDown } from "../safety/proposer.ts";
+import { enterQuarantine } from "../safety/quarantine.ts";
+import { type Address, NO_CLUSTER, NO_LINEAGE, SLOT_ZERO, slot, UNASSIGNED } from "../terms/ids.ts";
+import type { Header, Hello, JoinReply } from "../terms/message.ts";
+import { notice, type Outbox } from "../terms/outbox.ts";
+import { type Caller, micros, type ReplicaState } from "../terms/state.ts";
+import { claimedText } from "../views/founding.ts";
+import { onHello, plainHello } from "./founding.ts";
+import { SILENT_MS } from "./hello-timing.ts";
+import { onJoinReply } from "./joining.ts";
+import { fingerprintOf } from "./restored.ts";
+import { addPeer, PEERS_MAX } from "./strangers.ts";
+import { awaitsToken, hasOtherToken, noteToken } from "./token.ts";
 
 const NAMELESS: Header = { clusterId: NO_CLUSTER, lineage: NO_LINEAGE, from: UNASSIGNED, epoch: 0 };
 

@@ -1,15 +1,15 @@
 /** The limits on membership requests and on unknown peers, each tested by name on a real replica. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type ReplicaState, step } from "../replica.js";
-import { genesisConfiguration } from "../terms/configuration.js";
-import type { Effect } from "../terms/effect.js";
-import { address, clusterId, diskId, replicaId, SLOT_ZERO, UNASSIGNED } from "../terms/ids.js";
-import { EMPTY_BEGINNING, PEER_VERSION } from "../terms/message.js";
-import { applyRecord, emptyDurable } from "../terms/record.js";
-import { loneReplica, tickUntil } from "../testing/lone-replica.js";
-import { CHANGES_WAITING_MAX } from "./change-requests.js";
-import { PEERS_MAX } from "./strangers.js";
+import { type ReplicaState, step } from "../replica.ts";
+import { genesisConfiguration } from "../terms/configuration.ts";
+import type { Effect } from "../terms/effect.ts";
+import { address, clusterId, diskId, replicaId, SLOT_ZERO, UNASSIGNED } from "../terms/ids.ts";
+import { EMPTY_BEGINNING, PEER_VERSION } from "../terms/message.ts";
+import { applyRecord, emptyDurable } from "../terms/record.ts";
+import { loneReplica, tickUntil } from "../testing/lone-replica.ts";
+import { CHANGES_WAITING_MAX } from "./change-requests.ts";
+import { PEERS_MAX } from "./strangers.ts";
 
 const LIST = ["n1:1", "n2:1", "n3:1"].map(address);
 const DISKS = ["a", "b", "c"].map((digit) => diskId(digit.repeat(32)));

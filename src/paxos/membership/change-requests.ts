@@ -4,25 +4,25 @@
  * would lose the quorum. Requests are idempotent: a change that is already in effect is reported as done.
  */
 
-import { canShrink } from "../../base/shrinking.js";
-import { REFUSAL_TEXT_MAX } from "../codec/membership-bodies.js";
-import { followedCoordinator } from "../liveness/grant.js";
-import { currentConfiguration } from "../safety/log.js";
-import { currentLevel, hasIdentity, hasQuorum, lifeOf, peerOf } from "../safety/peers.js";
-import { propose } from "../safety/proposer.js";
-import { isHeard, isUnresponsive } from "../safety/suspicion.js";
-import { configurationBatch } from "../terms/batch.js";
-import { type Configuration, rosterEntry } from "../terms/configuration.js";
-import { address, type ReplicaId, SLOT_ZERO, type Slot } from "../terms/ids.js";
-import type { Change, ChangeReply, Join, MembershipChange } from "../terms/message.js";
-import { isNamed, notice, type Outbox, send } from "../terms/outbox.js";
-import { type ChangeRequest, micros, NEVER, type Peer, type ReplicaState } from "../terms/state.js";
-import { blockedSentence } from "../views/status.js";
-import { applyChange } from "./change.js";
-import { hasLiveQuorum, isCaughtUp, mayChange } from "./fitness.js";
-import { withLabels } from "./labels.js";
-import { settlingSlot, unsettledVoters } from "./settling.js";
-import { buildOf, gatherPins, objectionToLevel } from "./upgrade.js";
+import { canShrink } from "../../base/shrinking.ts";
+import { REFUSAL_TEXT_MAX } from "../codec/membership-bodies.ts";
+import { followedCoordinator } from "../liveness/grant.ts";
+import { currentConfiguration } from "../safety/log.ts";
+import { currentLevel, hasIdentity, hasQuorum, lifeOf, peerOf } from "../safety/peers.ts";
+import { propose } from "../safety/proposer.ts";
+import { isHeard, isUnresponsive } from "../safety/suspicion.ts";
+import { configurationBatch } from "../terms/batch.ts";
+import { type Configuration, rosterEntry } from "../terms/configuration.ts";
+import { address, type ReplicaId, SLOT_ZERO, type Slot } from "../terms/ids.ts";
+import type { Change, ChangeReply, Join, MembershipChange } from "../terms/message.ts";
+import { isNamed, notice, type Outbox, send } from "../terms/outbox.ts";
+import { type ChangeRequest, micros, NEVER, type Peer, type ReplicaState } from "../terms/state.ts";
+import { blockedSentence } from "../views/status.ts";
+import { applyChange } from "./change.ts";
+import { hasLiveQuorum, isCaughtUp, mayChange } from "./fitness.ts";
+import { withLabels } from "./labels.ts";
+import { settlingSlot, unsettledVoters } from "./settling.ts";
+import { buildOf, gatherPins, objectionToLevel } from "./upgrade.ts";
 
 /** Requests that wait in one server; further ones are refused, or asked again later. */
 export const CHANGES_WAITING_MAX = 64;

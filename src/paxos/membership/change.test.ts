@@ -4,11 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nextInt, type Prng, seedPrng } from "../../base/prng.js";
-import { type Configuration, genesisConfiguration, MEMBERS_MAX } from "../terms/configuration.js";
-import { address, type DiskId, diskId, type ReplicaId, replicaId } from "../terms/ids.js";
-import type { MembershipChange } from "../terms/message.js";
-import { applyChange } from "./change.js";
+import { nextInt, type Prng, seedPrng } from "../../base/prng.ts";
+import { type Configuration, genesisConfiguration, MEMBERS_MAX } from "../terms/configuration.ts";
+import { address, type DiskId, diskId, type ReplicaId, replicaId } from "../terms/ids.ts";
+import type { MembershipChange } from "../terms/message.ts";
+import { applyChange } from "./change.ts";
 
 const disk = (n: number): DiskId => diskId(n.toString(16).padStart(32, "0"));
 const at = (n: number) => address(`n${n}:1`);

@@ -2,11 +2,11 @@
  * Pure functions that compute the next configuration from a requested change, or the reason to refuse it (PROTOCOL §4.1, §4.2, §4.7).
  * Each change affects the vote of at most one server. Checking that enough voters are alive is left to the coordinator.
  */
-import { isSameAddress, mayBeSameAddress, splitAddress } from "../../base/address.js";
-import { assert } from "../../base/assert.js";
-import { atLevel, type Configuration, isVoter, levelOf, MEMBERS_MAX, type RosterEntry, rosterEntry } from "../terms/configuration.js";
-import { type Address, type DiskId, EPOCHS_END, REPLICA_IDS_END, type ReplicaId, replicaId } from "../terms/ids.js";
-import type { MembershipChange } from "../terms/message.js";
+import { isSameAddress, mayBeSameAddress, splitAddress } from "../../base/address.ts";
+import { assert } from "../../base/assert.ts";
+import { atLevel, type Configuration, isVoter, levelOf, MEMBERS_MAX, type RosterEntry, rosterEntry } from "../terms/configuration.ts";
+import { type Address, type DiskId, EPOCHS_END, REPLICA_IDS_END, type ReplicaId, replicaId } from "../terms/ids.ts";
+import type { MembershipChange } from "../terms/message.ts";
 
 /** `done`: the configuration is already as wanted. */
 export type ChangeResult =

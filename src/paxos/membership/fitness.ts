@@ -3,14 +3,14 @@
  * It must never change the state.
  */
 
-import { currentConfiguration } from "../safety/log.js";
-import { hasQuorum, isCounted, peerOf, policyOf } from "../safety/peers.js";
-import { canPropose } from "../safety/proposer.js";
-import { hasStoppedAccepting, isLive, ownDiskTime } from "../safety/suspicion.js";
-import type { Configuration } from "../terms/configuration.js";
-import type { ReplicaId } from "../terms/ids.js";
-import { micros, type Peer, type ReplicaState } from "../terms/state.js";
-import { isSettled } from "./settling.js";
+import { currentConfiguration } from "../safety/log.ts";
+import { hasQuorum, isCounted, peerOf, policyOf } from "../safety/peers.ts";
+import { canPropose } from "../safety/proposer.ts";
+import { hasStoppedAccepting, isLive, ownDiskTime } from "../safety/suspicion.ts";
+import type { Configuration } from "../terms/configuration.ts";
+import type { ReplicaId } from "../terms/ids.ts";
+import { micros, type Peer, type ReplicaState } from "../terms/state.ts";
+import { isSettled } from "./settling.ts";
 
 /** Whether a proposal is undecided or the peer lacks a decided slot. Otherwise a missing acknowledgement means nothing. */
 export function isBehind({ decided, coordinator }: ReplicaState, peer: Peer): boolean {

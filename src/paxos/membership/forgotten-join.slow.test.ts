@@ -1,8 +1,8 @@
 /** Seeded schedules of crashes, cuts and waits, for a lone founder whose `join` names another cluster, or empty servers. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { nextU32, seedPrng } from "../../base/prng.js";
-import { Runner } from "../testing/transcript.js";
+import { nextU32, seedPrng } from "../../base/prng.ts";
+import { Runner } from "../testing/transcript.ts";
 
 const SETTINGS = "quorum=majority stable=100 tick=50";
 const founded = (names: string[]) => [

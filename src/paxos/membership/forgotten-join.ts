@@ -1,9 +1,9 @@
 /** Stops a copy of a lone founder's disk from before the servers in its `join` had joined (PROTOCOL §4.8). */
-import { awaitedJoiners, sameCluster } from "../safety/peers.js";
-import { enterQuarantine } from "../safety/quarantine.js";
-import { type Address, slotAfter } from "../terms/ids.js";
-import type { Outbox } from "../terms/outbox.js";
-import type { ReplicaState } from "../terms/state.js";
+import { awaitedJoiners, sameCluster } from "../safety/peers.ts";
+import { enterQuarantine } from "../safety/quarantine.ts";
+import { type Address, slotAfter } from "../terms/ids.ts";
+import type { Outbox } from "../terms/outbox.ts";
+import type { ReplicaState } from "../terms/state.ts";
 
 /** A lone voter has accepted every join. If a peer has joined all the same, and no undecided entry explains that, this disk is a copy. */
 export function checkForgottenJoin(state: ReplicaState, out: Outbox): void {

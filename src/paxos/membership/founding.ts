@@ -3,27 +3,27 @@
  * sent a Hello as a new server with the same list and the same data. A new server takes an identity once, and only from a Genesis that
  * lists its disk. An empty disk at a known address must never vote under the identity that was lost.
  */
-import { assert } from "../../base/assert.js";
-import { nextU32 } from "../../base/prng.js";
-import { scheduleFirstNomination } from "../liveness/election.js";
-import { voidGrantOfGone } from "../liveness/grant.js";
-import { askEverythingAgain, hastenResend } from "../liveness/resend.js";
-import { hasForgotten, isContinued, isFormerLife, noteDisk, remind } from "../safety/disk-memory.js";
-import { currentConfiguration, recoverLog } from "../safety/log.js";
-import { allPeers, hasIdentity, isCounted, levelServingOf, sameCluster } from "../safety/peers.js";
-import { atLevel, type Configuration, FOUNDING_EPOCH, genesisConfiguration, levelOf, rosterEntry } from "../terms/configuration.js";
-import { type Address, clusterId, type DiskId, type ReplicaId, SLOT_ZERO, slot, UNASSIGNED } from "../terms/ids.js";
-import { kinshipOf } from "../terms/kinship.js";
-import type { DiskMemory, Genesis, Header, Hello } from "../terms/message.js";
-import { isNamed, notice, type Outbox, persist, send } from "../terms/outbox.js";
-import { micros, type Peer, type ReplicaState } from "../terms/state.js";
-import { listDifference, onlyJoins, peerWarnings, sorted } from "../views/explain.js";
-import { HELLO_MS, isCalledWithOtherSecret, SILENT_MS } from "./hello-timing.js";
-import { withLabels } from "./labels.js";
-import { noteConfiguration } from "./reconfiguration.js";
-import { AFTER_SNAPSHOT, announcedFingerprint, fingerprintOf, genesisRecords } from "./restored.js";
-import { buildOf, isTooOld, spokenLevel, tooOldSentence } from "./upgrade.js";
-import { answerNewServer } from "./welcome.js";
+import { assert } from "../../base/assert.ts";
+import { nextU32 } from "../../base/prng.ts";
+import { scheduleFirstNomination } from "../liveness/election.ts";
+import { voidGrantOfGone } from "../liveness/grant.ts";
+import { askEverythingAgain, hastenResend } from "../liveness/resend.ts";
+import { hasForgotten, isContinued, isFormerLife, noteDisk, remind } from "../safety/disk-memory.ts";
+import { currentConfiguration, recoverLog } from "../safety/log.ts";
+import { allPeers, hasIdentity, isCounted, levelServingOf, sameCluster } from "../safety/peers.ts";
+import { atLevel, type Configuration, FOUNDING_EPOCH, genesisConfiguration, levelOf, rosterEntry } from "../terms/configuration.ts";
+import { type Address, clusterId, type DiskId, type ReplicaId, SLOT_ZERO, slot, UNASSIGNED } from "../terms/ids.ts";
+import { kinshipOf } from "../terms/kinship.ts";
+import type { DiskMemory, Genesis, Header, Hello } from "../terms/message.ts";
+import { isNamed, notice, type Outbox, persist, send } from "../terms/outbox.ts";
+import { micros, type Peer, type ReplicaState } from "../terms/state.ts";
+import { listDifference, onlyJoins, peerWarnings, sorted } from "../views/explain.ts";
+import { HELLO_MS, isCalledWithOtherSecret, SILENT_MS } from "./hello-timing.ts";
+import { withLabels } from "./labels.ts";
+import { noteConfiguration } from "./reconfiguration.ts";
+import { AFTER_SNAPSHOT, announcedFingerprint, fingerprintOf, genesisRecords } from "./restored.ts";
+import { buildOf, isTooOld, spokenLevel, tooOldSentence } from "./upgrade.ts";
+import { answerNewServer } from "./welcome.ts";
 
 function ownHello(state: ReplicaState): Hello {
   return { ...plainHello(state), ...originPart(state) };

@@ -1,7 +1,7 @@
 /** How often servers say Hello, and for how long a call counts (PROTOCOL §4.8). */
-import { hasIdentity } from "../safety/peers.js";
-import { micros, type ReplicaState } from "../terms/state.js";
-import { fingerprintOf } from "./restored.js";
+import { hasIdentity } from "../safety/peers.ts";
+import { micros, type ReplicaState } from "../terms/state.ts";
+import { fingerprintOf } from "./restored.ts";
 
 /** Interval at which Hello is repeated, so that a late or lost one does not mislead a peer for long, ms. */
 export const HELLO_MS = 1000;

@@ -4,21 +4,21 @@
  * It starts from a snapshot, because it has no log to derive a configuration from. It must never use the identity of a lost disk.
  */
 
-import { followedCoordinator } from "../liveness/grant.js";
-import { currentConfiguration } from "../safety/log.js";
-import { hasIdentity } from "../safety/peers.js";
-import type { Configuration } from "../terms/configuration.js";
-import { UNASSIGNED } from "../terms/ids.js";
-import type { Join, JoinReply } from "../terms/message.js";
-import { notice, type Outbox, send } from "../terms/outbox.js";
-import type { Peer, ReplicaState } from "../terms/state.js";
-import { joiningText } from "../views/explain.js";
-import { reservedLike } from "./change.js";
-import { queueJoin } from "./change-requests.js";
-import { takeIdentity } from "./founding.js";
-import { fingerprintOf } from "./restored.js";
-import { awaitsToken, hasOtherToken } from "./token.js";
-import { answerNewServer } from "./welcome.js";
+import { followedCoordinator } from "../liveness/grant.ts";
+import { currentConfiguration } from "../safety/log.ts";
+import { hasIdentity } from "../safety/peers.ts";
+import type { Configuration } from "../terms/configuration.ts";
+import { UNASSIGNED } from "../terms/ids.ts";
+import type { Join, JoinReply } from "../terms/message.ts";
+import { notice, type Outbox, send } from "../terms/outbox.ts";
+import type { Peer, ReplicaState } from "../terms/state.ts";
+import { joiningText } from "../views/explain.ts";
+import { reservedLike } from "./change.ts";
+import { queueJoin } from "./change-requests.ts";
+import { takeIdentity } from "./founding.ts";
+import { fingerprintOf } from "./restored.ts";
+import { awaitsToken, hasOtherToken } from "./token.ts";
+import { answerNewServer } from "./welcome.ts";
 
 /** A member reports that a cluster exists. If its configuration lists our disk, we take our identity from it. */
 export function onJoinReply(state: ReplicaState, out: Outbox, peer: Peer, reply: JoinReply): void {

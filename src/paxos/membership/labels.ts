@@ -2,9 +2,9 @@
  * Keeps the members' labels in the roster, so that a member that is down still has a name and a client address (PROTOCOL §4.7).
  * Labels travel with entries that are proposed anyway. They must never cause a change of their own.
  */
-import type { Configuration, RosterEntry } from "../terms/configuration.js";
-import type { Label } from "../terms/label.js";
-import type { ReplicaState } from "../terms/state.js";
+import type { Configuration, RosterEntry } from "../terms/configuration.ts";
+import type { Label } from "../terms/label.ts";
+import type { ReplicaState } from "../terms/state.ts";
 
 /** The label that this member last announced to us, otherwise the one in the roster. */
 export function labelOf({ durable, options, peers }: ReplicaState, { address, diskId, label }: RosterEntry): Label | undefined {

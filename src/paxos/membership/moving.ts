@@ -1,14 +1,14 @@
 /** A member whose address in the roster is not the one that it runs at (PROTOCOL §4.7). */
 
-import { currentConfiguration } from "../safety/log.js";
-import { propose } from "../safety/proposer.js";
-import { configurationBatch } from "../terms/batch.js";
-import { rosterEntry } from "../terms/configuration.js";
-import { notice, type Outbox } from "../terms/outbox.js";
-import { NEVER, type ReplicaState } from "../terms/state.js";
-import { applyChange } from "./change.js";
-import { mayChange } from "./fitness.js";
-import { withLabels } from "./labels.js";
+import { currentConfiguration } from "../safety/log.ts";
+import { propose } from "../safety/proposer.ts";
+import { configurationBatch } from "../terms/batch.ts";
+import { rosterEntry } from "../terms/configuration.ts";
+import { notice, type Outbox } from "../terms/outbox.ts";
+import { NEVER, type ReplicaState } from "../terms/state.ts";
+import { applyChange } from "./change.ts";
+import { mayChange } from "./fitness.ts";
+import { withLabels } from "./labels.ts";
 
 /**
  * The only member of a cluster records the address that it was started at. It does so before any other change, so that an operator's

@@ -3,20 +3,20 @@
  * candidate turns to the new voters, and a removed replica leaves. It does nothing while the configuration is unchanged.
  */
 
-import { scheduleFirstNomination } from "../liveness/election.js";
-import { askEverythingAgain, expectAnswer } from "../liveness/resend.js";
-import { currentConfiguration } from "../safety/log.js";
-import { hasIdentity, isKin, otherVoters, votes } from "../safety/peers.js";
-import { type Configuration, isVoter, rosterEntry } from "../terms/configuration.js";
-import { type Micros, UNASSIGNED } from "../terms/ids.js";
-import type { Header, Ping } from "../terms/message.js";
-import { notice, type Outbox } from "../terms/outbox.js";
-import { micros, NOT_DUE, type Peer, type ReplicaState } from "../terms/state.js";
-import { removalText } from "../views/explain.js";
-import { answerProposed } from "./change-requests.js";
-import { acknowledgeNewest, beginSettling, newestEntrySlot } from "./settling.js";
-import { admitRosterPeers, isRemoved } from "./strangers.js";
-import { answerNewServer } from "./welcome.js";
+import { scheduleFirstNomination } from "../liveness/election.ts";
+import { askEverythingAgain, expectAnswer } from "../liveness/resend.ts";
+import { currentConfiguration } from "../safety/log.ts";
+import { hasIdentity, isKin, otherVoters, votes } from "../safety/peers.ts";
+import { type Configuration, isVoter, rosterEntry } from "../terms/configuration.ts";
+import { type Micros, UNASSIGNED } from "../terms/ids.ts";
+import type { Header, Ping } from "../terms/message.ts";
+import { notice, type Outbox } from "../terms/outbox.ts";
+import { micros, NOT_DUE, type Peer, type ReplicaState } from "../terms/state.ts";
+import { removalText } from "../views/explain.ts";
+import { answerProposed } from "./change-requests.ts";
+import { acknowledgeNewest, beginSettling, newestEntrySlot } from "./settling.ts";
+import { admitRosterPeers, isRemoved } from "./strangers.ts";
+import { answerNewServer } from "./welcome.ts";
 
 /** How long a removed replica keeps running, so that replies in flight arrive, ms. */
 const FAREWELL_MS = 2000;

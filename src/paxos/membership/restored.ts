@@ -2,15 +2,15 @@
  * A restored founder: a disk that holds a snapshot, and no identity yet (PROTOCOL §4.8). The chain of that snapshot is a fingerprint of its
  * state. Such a disk must never join a cluster, nor found one with a disk that holds anything else.
  */
-import { present } from "../../base/assert.js";
-import { chainHash, type Hash64 } from "../../base/hash64.js";
-import { LEVEL_SERVING } from "../../base/levels.js";
-import { configurationBatch } from "../terms/batch.js";
-import { type Configuration, FOUNDING_EPOCH, genesisConfiguration } from "../terms/configuration.js";
-import { type Address, type DiskId, SLOT_ZERO, slotAfter, UNASSIGNED } from "../terms/ids.js";
-import type { Genesis } from "../terms/message.js";
-import type { Durable, WalRecord } from "../terms/record.js";
-import type { ReplicaState } from "../terms/state.js";
+import { present } from "../../base/assert.ts";
+import { chainHash, type Hash64 } from "../../base/hash64.ts";
+import { LEVEL_SERVING } from "../../base/levels.ts";
+import { configurationBatch } from "../terms/batch.ts";
+import { type Configuration, FOUNDING_EPOCH, genesisConfiguration } from "../terms/configuration.ts";
+import { type Address, type DiskId, SLOT_ZERO, slotAfter, UNASSIGNED } from "../terms/ids.ts";
+import type { Genesis } from "../terms/message.ts";
+import type { Durable, WalRecord } from "../terms/record.ts";
+import type { ReplicaState } from "../terms/state.ts";
 
 /** The epochs of a restored cluster's Genesis. It follows the configuration in the snapshots, which only names the founders. */
 export const AFTER_SNAPSHOT = { epoch: FOUNDING_EPOCH + 1, prevEpoch: FOUNDING_EPOCH } as const;

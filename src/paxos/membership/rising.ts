@@ -2,18 +2,18 @@
  * A cluster whose log ends at an old level rises to LEVEL_SERVING by itself (PROTOCOL §4.10). That needs a quorum and no pins: only builds
  * that know the level are heard, and each pins its disk before it stores the entry. The server holds all writes until then.
  */
-import { releaseOf } from "../../base/levels.js";
-import { followedCoordinator } from "../liveness/grant.js";
-import { currentConfiguration } from "../safety/log.js";
-import { currentLevel, levelServingOf, lifeOf } from "../safety/peers.js";
-import { propose } from "../safety/proposer.js";
-import { configurationBatch } from "../terms/batch.js";
-import type { Address } from "../terms/ids.js";
-import { notice, type Outbox, send } from "../terms/outbox.js";
-import type { ReplicaState } from "../terms/state.js";
-import { applyChange } from "./change.js";
-import { mayChange } from "./fitness.js";
-import { withLabels } from "./labels.js";
+import { releaseOf } from "../../base/levels.ts";
+import { followedCoordinator } from "../liveness/grant.ts";
+import { currentConfiguration } from "../safety/log.ts";
+import { currentLevel, levelServingOf, lifeOf } from "../safety/peers.ts";
+import { propose } from "../safety/proposer.ts";
+import { configurationBatch } from "../terms/batch.ts";
+import type { Address } from "../terms/ids.ts";
+import { notice, type Outbox, send } from "../terms/outbox.ts";
+import type { ReplicaState } from "../terms/state.ts";
+import { applyChange } from "./change.ts";
+import { mayChange } from "./fitness.ts";
+import { withLabels } from "./labels.ts";
 
 /** The server numbers its own requests from 1, so the reply to this one is dropped. */
 const UNAWAITED_REQUEST = 0;

@@ -4,15 +4,15 @@
  * power loss. Only SettleAcks count, never knowledge that is not on disk.
  */
 
-import { followedCoordinator } from "../liveness/grant.js";
-import { currentConfiguration } from "../safety/log.js";
-import { hasQuorum } from "../safety/peers.js";
-import { isUnresponsive } from "../safety/suspicion.js";
-import { FOUNDING_EPOCH } from "../terms/configuration.js";
-import { type ReplicaId, SLOT_ZERO, type Slot, slot } from "../terms/ids.js";
-import { type Outbox, persist } from "../terms/outbox.js";
-import type { WalRecord } from "../terms/record.js";
-import { micros, type Peer, type ReplicaState } from "../terms/state.js";
+import { followedCoordinator } from "../liveness/grant.ts";
+import { currentConfiguration } from "../safety/log.ts";
+import { hasQuorum } from "../safety/peers.ts";
+import { isUnresponsive } from "../safety/suspicion.ts";
+import { FOUNDING_EPOCH } from "../terms/configuration.ts";
+import { type ReplicaId, SLOT_ZERO, type Slot, slot } from "../terms/ids.ts";
+import { type Outbox, persist } from "../terms/outbox.ts";
+import type { WalRecord } from "../terms/record.ts";
+import { micros, type Peer, type ReplicaState } from "../terms/state.ts";
 
 /** The slot of the newest configuration entry in effect; SLOT_ZERO for that of the founding. */
 export function newestEntrySlot(state: ReplicaState): Slot {

@@ -1,17 +1,17 @@
 /** Servers know each other by the text of an address. A Hello can show that the others have another text for ours (PROTOCOL §4.7). */
-import { isSameAddress } from "../../base/address.js";
-import { scheduleFirstNomination } from "../liveness/election.js";
-import { currentConfiguration } from "../safety/log.js";
-import { allPeers, awaitedJoiners, hasIdentity, sameCluster } from "../safety/peers.js";
-import { rosterEntry } from "../terms/configuration.js";
-import { type Address, UNASSIGNED } from "../terms/ids.js";
-import type { Header, Hello } from "../terms/message.js";
-import { notice, type Outbox } from "../terms/outbox.js";
-import { NOT_DUE, type ReplicaState } from "../terms/state.js";
-import { sorted } from "../views/explain.js";
-import { sayHello } from "./founding.js";
-import { fingerprintOf } from "./restored.js";
-import { addPeer } from "./strangers.js";
+import { isSameAddress } from "../../base/address.ts";
+import { scheduleFirstNomination } from "../liveness/election.ts";
+import { currentConfiguration } from "../safety/log.ts";
+import { allPeers, awaitedJoiners, hasIdentity, sameCluster } from "../safety/peers.ts";
+import { rosterEntry } from "../terms/configuration.ts";
+import { type Address, UNASSIGNED } from "../terms/ids.ts";
+import type { Header, Hello } from "../terms/message.ts";
+import { notice, type Outbox } from "../terms/outbox.ts";
+import { NOT_DUE, type ReplicaState } from "../terms/state.ts";
+import { sorted } from "../views/explain.ts";
+import { sayHello } from "./founding.ts";
+import { fingerprintOf } from "./restored.ts";
+import { addPeer } from "./strangers.ts";
 
 export function takeSpelling(state: ReplicaState, out: Outbox, header: Header, hello: Hello): void {
   if (hasIdentity(state)) {

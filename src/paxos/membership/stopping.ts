@@ -2,17 +2,17 @@
  * Keeps a quorum through clean stops under `shrinking` (PROTOCOL §2.5). A stopping voter stays while the quorum needs it, and meanwhile the
  * autopilot changes the voters without its usual wait. Nothing here changes the state.
  */
-import { canShrink } from "../../base/shrinking.js";
-import { currentConfiguration } from "../safety/log.js";
-import { hasQuorum, isCounted, otherVoters, peerOf, policyOf, votes } from "../safety/peers.js";
-import { isHeard, isLive, isUnresponsive } from "../safety/suspicion.js";
-import { equalBallots } from "../terms/ballot.js";
-import { isVoter, type RosterEntry } from "../terms/configuration.js";
-import type { ReplicaId } from "../terms/ids.js";
-import type { MembershipChange } from "../terms/message.js";
-import { micros, NEVER, type Peer, type ReplicaState } from "../terms/state.js";
-import { isCaughtUp } from "./fitness.js";
-import { newestEntrySlot } from "./settling.js";
+import { canShrink } from "../../base/shrinking.ts";
+import { currentConfiguration } from "../safety/log.ts";
+import { hasQuorum, isCounted, otherVoters, peerOf, policyOf, votes } from "../safety/peers.ts";
+import { isHeard, isLive, isUnresponsive } from "../safety/suspicion.ts";
+import { equalBallots } from "../terms/ballot.ts";
+import { isVoter, type RosterEntry } from "../terms/configuration.ts";
+import type { ReplicaId } from "../terms/ids.ts";
+import type { MembershipChange } from "../terms/message.ts";
+import { micros, NEVER, type Peer, type ReplicaState } from "../terms/state.ts";
+import { isCaughtUp } from "./fitness.ts";
+import { newestEntrySlot } from "./settling.ts";
 
 /** Stops within this time count as one, so that a cluster that is stopped as a whole keeps its voters. */
 const TOGETHER_MS = 500;

@@ -2,14 +2,14 @@
  * Servers that the roster does not list: new ones that ask to join, and removed or replaced ones that came back. They are heard and
  * answered, and never counted.
  */
-import { currentConfiguration } from "../safety/log.js";
-import { awaitedJoiners, hasIdentity } from "../safety/peers.js";
-import { MEMBERS_MAX, rosterEntry } from "../terms/configuration.js";
-import { type Address, UNASSIGNED } from "../terms/ids.js";
-import { kinshipOf } from "../terms/kinship.js";
-import type { Header } from "../terms/message.js";
-import type { Outbox } from "../terms/outbox.js";
-import { micros, newPeer, type Peer, type ReplicaState } from "../terms/state.js";
+import { currentConfiguration } from "../safety/log.ts";
+import { awaitedJoiners, hasIdentity } from "../safety/peers.ts";
+import { MEMBERS_MAX, rosterEntry } from "../terms/configuration.ts";
+import { type Address, UNASSIGNED } from "../terms/ids.ts";
+import { kinshipOf } from "../terms/kinship.ts";
+import type { Header } from "../terms/message.ts";
+import type { Outbox } from "../terms/outbox.ts";
+import { micros, newPeer, type Peer, type ReplicaState } from "../terms/state.ts";
 
 /** The roster may name servers that the configured list does not: they are peers as well. */
 export function admitRosterPeers(state: ReplicaState, out: Outbox): void {

@@ -2,12 +2,12 @@
  * The cluster's token (PROTOCOL §4.8). A new cluster may have the address of a dead member of another, and then looks like that member on
  * an empty disk. Only its token tells them apart. Servers of one cluster never compare tokens, so a changed one stops nothing.
  */
-import { hasIdentity } from "../safety/peers.js";
-import { type ClusterId, NO_CLUSTER } from "../terms/ids.js";
-import type { Header, Hello } from "../terms/message.js";
-import { micros, type ReplicaState } from "../terms/state.js";
-import { fingerprintOf } from "./restored.js";
-import { PEERS_MAX } from "./strangers.js";
+import { hasIdentity } from "../safety/peers.ts";
+import { type ClusterId, NO_CLUSTER } from "../terms/ids.ts";
+import type { Header, Hello } from "../terms/message.ts";
+import { micros, type ReplicaState } from "../terms/state.ts";
+import { fingerprintOf } from "./restored.ts";
+import { PEERS_MAX } from "./strangers.ts";
 
 /** A server, as its last Hello shows it. */
 type Sender = { readonly clusterId: ClusterId; readonly hello: Hello | null };

@@ -3,16 +3,16 @@
  * Only then the coordinator proposes the configuration with the new level, so no member can ever meet bytes that it cannot read.
  * A message of the new level must never go to a server whose Hello did not announce that level.
  */
-import { type Build, releaseOf, UNANNOUNCED_BUILD } from "../../base/levels.js";
-import { currentConfiguration } from "../safety/log.js";
-import { currentLevel, isCounted, levelServingOf, peerOf } from "../safety/peers.js";
-import { answers } from "../safety/suspicion.js";
-import type { RosterEntry } from "../terms/configuration.js";
-import type { Address } from "../terms/ids.js";
-import type { Hello, Pin, PinAck } from "../terms/message.js";
-import { type Outbox, persist } from "../terms/outbox.js";
-import { micros, NEVER, type Peer, type ReplicaState } from "../terms/state.js";
-import { diskOf } from "../views/disks.js";
+import { type Build, releaseOf, UNANNOUNCED_BUILD } from "../../base/levels.ts";
+import { currentConfiguration } from "../safety/log.ts";
+import { currentLevel, isCounted, levelServingOf, peerOf } from "../safety/peers.ts";
+import { answers } from "../safety/suspicion.ts";
+import type { RosterEntry } from "../terms/configuration.ts";
+import type { Address } from "../terms/ids.ts";
+import type { Hello, Pin, PinAck } from "../terms/message.ts";
+import { type Outbox, persist } from "../terms/outbox.ts";
+import { micros, NEVER, type Peer, type ReplicaState } from "../terms/state.ts";
+import { diskOf } from "../views/disks.ts";
 
 /** The build that a Hello came from. */
 export function buildOf({ build = UNANNOUNCED_BUILD, peerVersion }: Hello): Build {

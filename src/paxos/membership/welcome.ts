@@ -1,15 +1,15 @@
 /** A member's reply to a new server (PROTOCOL §4.8): the identity that the log gave its disk, or the news that a cluster already exists. */
 
-import { currentConfiguration } from "../safety/log.js";
-import { hasIdentity } from "../safety/peers.js";
-import { type Configuration, FOUNDING_EPOCH } from "../terms/configuration.js";
-import { SLOT_ZERO, UNASSIGNED } from "../terms/ids.js";
-import type { Hello } from "../terms/message.js";
-import { type Outbox, send } from "../terms/outbox.js";
-import type { Peer, ReplicaState } from "../terms/state.js";
-import { reservedLike } from "./change.js";
-import { AFTER_SNAPSHOT } from "./restored.js";
-import { isRemoved } from "./strangers.js";
+import { currentConfiguration } from "../safety/log.ts";
+import { hasIdentity } from "../safety/peers.ts";
+import { type Configuration, FOUNDING_EPOCH } from "../terms/configuration.ts";
+import { SLOT_ZERO, UNASSIGNED } from "../terms/ids.ts";
+import type { Hello } from "../terms/message.ts";
+import { type Outbox, send } from "../terms/outbox.ts";
+import type { Peer, ReplicaState } from "../terms/state.ts";
+import { reservedLike } from "./change.ts";
+import { AFTER_SNAPSHOT } from "./restored.ts";
+import { isRemoved } from "./strangers.ts";
 
 /**
  * Sends the first configuration to a new server that it lists.

@@ -15,17 +15,17 @@
  * - step: the handling of one event, such as a message or a finished disk sync.
  * - Propose, Nack, Hello: Lamport's accept request, a refusal, and the first message on a connection (see terms/message.ts).
  */
-import { assert } from "../../base/assert.js";
-import { compareBallots, equalBallots } from "../terms/ballot.js";
-import { slot as asSlot, type Slot } from "../terms/ids.js";
-import type { NackReason, Prepare, PromiseEntry, PromiseReply, Propose } from "../terms/message.js";
-import { type Outbox, persist, send } from "../terms/outbox.js";
-import type { Peer, ReplicaState } from "../terms/state.js";
-import { onInform } from "./learner.js";
-import { decidedDigest, differsAt, knownEntries } from "./log.js";
-import { passesFullDisks, stepDownIfBelow } from "./proposer.js";
-import { refuse } from "./refusals.js";
-import { takesNoValues } from "./suspicion.js";
+import { assert } from "../../base/assert.ts";
+import { compareBallots, equalBallots } from "../terms/ballot.ts";
+import { slot as asSlot, type Slot } from "../terms/ids.ts";
+import type { NackReason, Prepare, PromiseEntry, PromiseReply, Propose } from "../terms/message.ts";
+import { type Outbox, persist, send } from "../terms/outbox.ts";
+import type { Peer, ReplicaState } from "../terms/state.ts";
+import { onInform } from "./learner.ts";
+import { decidedDigest, differsAt, knownEntries } from "./log.ts";
+import { passesFullDisks, stepDownIfBelow } from "./proposer.ts";
+import { refuse } from "./refusals.ts";
+import { takesNoValues } from "./suspicion.ts";
 
 /** A large Promise is sent in parts. These are the size limits of one part. */
 export const PROMISE_PART_BYTES = 1024 * 1024;

@@ -2,19 +2,19 @@
  * Phase 1, for all slots at once (PROTOCOL §1.4). The candidate prepares a new ballot, collects promises, and picks the value that is safe
  * to propose in each undecided slot. A Promise may arrive in parts. It counts only when complete, and parts of different replies never mix.
  */
-import { assert } from "../../base/assert.js";
-import type { Hash64 } from "../../base/hash64.js";
-import { type Ballot, compareBallots, equalBallots, formatBallot } from "../terms/ballot.js";
-import { type Batch, NOOP_BATCH } from "../terms/batch.js";
-import { SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
-import type { PromiseEntry, PromiseReply } from "../terms/message.js";
-import { type Outbox, persist } from "../terms/outbox.js";
-import type { Candidate, Peer, PromiseCollection, ReplicaState } from "../terms/state.js";
-import { remember } from "./disk-memory.js";
-import { awaitsSnapshot, knownEntries } from "./log.js";
-import { hasQuorum, isCounted, otherVoters, peerOf, votes } from "./peers.js";
-import { activate } from "./proposer.js";
-import { refuse } from "./refusals.js";
+import { assert } from "../../base/assert.ts";
+import type { Hash64 } from "../../base/hash64.ts";
+import { type Ballot, compareBallots, equalBallots, formatBallot } from "../terms/ballot.ts";
+import { type Batch, NOOP_BATCH } from "../terms/batch.ts";
+import { SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.ts";
+import type { PromiseEntry, PromiseReply } from "../terms/message.ts";
+import { type Outbox, persist } from "../terms/outbox.ts";
+import type { Candidate, Peer, PromiseCollection, ReplicaState } from "../terms/state.ts";
+import { remember } from "./disk-memory.ts";
+import { awaitsSnapshot, knownEntries } from "./log.ts";
+import { hasQuorum, isCounted, otherVoters, peerOf, votes } from "./peers.ts";
+import { activate } from "./proposer.ts";
+import { refuse } from "./refusals.ts";
 
 /** Whether a higher round exists. A replica that promised the largest possible round can never be a candidate again (PROTOCOL §1.10). */
 export function hasRoundLeft(state: ReplicaState): boolean {

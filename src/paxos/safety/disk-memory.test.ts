@@ -1,11 +1,11 @@
 /** Two servers on copies of one disk: the one that ran before stays, and a copy that is older than what peers remember is told so. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ReplicaState } from "../replica.js";
-import { SLOT_ZERO } from "../terms/ids.js";
-import { EMPTY_BEGINNING } from "../terms/message.js";
-import { acquainted, HELLO, hear, LINEAGE, N2 } from "../testing/two-members.js";
-import { isCounted } from "./peers.js";
+import type { ReplicaState } from "../replica.ts";
+import { SLOT_ZERO } from "../terms/ids.ts";
+import { EMPTY_BEGINNING } from "../terms/message.ts";
+import { acquainted, HELLO, hear, LINEAGE, N2 } from "../testing/two-members.ts";
+import { isCounted } from "./peers.ts";
 
 /** n2 says Hello in a life of this number. Whether n1 reminds it that its disk lacks something. */
 function isReminded(state: ReplicaState, life: { readonly boot: number; readonly start: number; readonly startBefore: number }): boolean {

@@ -6,13 +6,13 @@
  * A "life" is one run of a server process. Its Hello names it by two numbers: `boot` counts the starts on this disk, and the
  * "start number" is random. Two copies of a disk can reach the same boot count, but their start numbers differ.
  */
-import { BALLOT_ZERO, type Ballot, compareBallots } from "../terms/ballot.js";
-import { SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.js";
-import type { Beginning, DiskMemory, Hello, Reminder } from "../terms/message.js";
-import { type Outbox, send } from "../terms/outbox.js";
-import type { Peer, ReplicaState } from "../terms/state.js";
-import { hasIdentity, sameCluster } from "./peers.js";
-import { enterQuarantine } from "./quarantine.js";
+import { BALLOT_ZERO, type Ballot, compareBallots } from "../terms/ballot.ts";
+import { SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.ts";
+import type { Beginning, DiskMemory, Hello, Reminder } from "../terms/message.ts";
+import { type Outbox, send } from "../terms/outbox.ts";
+import type { Peer, ReplicaState } from "../terms/state.ts";
+import { hasIdentity, sameCluster } from "./peers.ts";
+import { enterQuarantine } from "./quarantine.ts";
 
 /** How many disks are remembered per address. An operator may replace a disk and later put the old one back. */
 const DISKS_MAX = 8;

@@ -4,16 +4,16 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { chainHash, ZERO_HASH } from "../../base/hash64.js";
-import { step } from "../replica.js";
-import { ballot } from "../terms/ballot.js";
-import { commandsBatch } from "../terms/batch.js";
-import { genesisConfiguration } from "../terms/configuration.js";
-import type { Effect, Event } from "../terms/effect.js";
-import { type Address, address, clusterId, diskId, replicaId, slot } from "../terms/ids.js";
-import { EMPTY_BEGINNING, type Header, type Message, PEER_VERSION } from "../terms/message.js";
-import { applyRecord, emptyDurable } from "../terms/record.js";
-import { loneReplica } from "../testing/lone-replica.js";
+import { chainHash, ZERO_HASH } from "../../base/hash64.ts";
+import { step } from "../replica.ts";
+import { ballot } from "../terms/ballot.ts";
+import { commandsBatch } from "../terms/batch.ts";
+import { genesisConfiguration } from "../terms/configuration.ts";
+import type { Effect, Event } from "../terms/effect.ts";
+import { type Address, address, clusterId, diskId, replicaId, slot } from "../terms/ids.ts";
+import { EMPTY_BEGINNING, type Header, type Message, PEER_VERSION } from "../terms/message.ts";
+import { applyRecord, emptyDurable } from "../terms/record.ts";
+import { loneReplica } from "../testing/lone-replica.ts";
 
 const LIST: readonly Address[] = ["n1:1", "n2:1", "n3:1"].map(address);
 const DISKS = ["a", "b", "c"].map((digit) => diskId(digit.repeat(32)));

@@ -5,15 +5,15 @@
  * An Inform must be applied only to batches that we accepted at that same ballot, and only if the hash chains agree (PROTOCOL §1.5).
  * All other decided values are fetched from peers, as log entries or as a snapshot (PROTOCOL §1.7).
  */
-import { chainHash } from "../../base/hash64.js";
-import { compareBallots, equalBallots } from "../terms/ballot.js";
-import type { Batch } from "../terms/batch.js";
-import { type Address, type Slot, slotAfter } from "../terms/ids.js";
-import type { CatchUpReply, InformPart, SnapshotMeta } from "../terms/message.js";
-import { type Outbox, persist } from "../terms/outbox.js";
-import type { WalRecord } from "../terms/record.js";
-import type { ReplicaState } from "../terms/state.js";
-import { advance, awaitsSnapshot, resetLog, valueAt } from "./log.js";
+import { chainHash } from "../../base/hash64.ts";
+import { compareBallots, equalBallots } from "../terms/ballot.ts";
+import type { Batch } from "../terms/batch.ts";
+import { type Address, type Slot, slotAfter } from "../terms/ids.ts";
+import type { CatchUpReply, InformPart, SnapshotMeta } from "../terms/message.ts";
+import { type Outbox, persist } from "../terms/outbox.ts";
+import type { WalRecord } from "../terms/record.ts";
+import type { ReplicaState } from "../terms/state.ts";
+import { advance, awaitsSnapshot, resetLog, valueAt } from "./log.ts";
 
 /** The coordinator of `inform.ballot` says that everything up to `inform.decided` is decided. */
 export function onInform(state: ReplicaState, out: Outbox, inform: InformPart): void {

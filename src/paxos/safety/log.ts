@@ -5,16 +5,16 @@
  * Trimming drops old entries that a snapshot covers. Eviction drops decided batches from memory only.
  * The header of acceptor.ts defines "decided slot", "chain" and the other terms.
  */
-import { lastOf } from "../../base/arrays.js";
-import { assert, present } from "../../base/assert.js";
-import { chainHash, type Hash64 } from "../../base/hash64.js";
-import { type Batch, batchBytes, configurationAfter } from "../terms/batch.js";
-import { type Configuration, FOUNDING_EPOCH } from "../terms/configuration.js";
-import { type Slot, slotAfter } from "../terms/ids.js";
-import type { InformPart, PromiseEntry, SnapshotMeta } from "../terms/message.js";
-import { type Outbox, persist } from "../terms/outbox.js";
-import { durableDecided, evict, heldValue, lastStored } from "../terms/record.js";
-import type { ReplicaState } from "../terms/state.js";
+import { lastOf } from "../../base/arrays.ts";
+import { assert, present } from "../../base/assert.ts";
+import { chainHash, type Hash64 } from "../../base/hash64.ts";
+import { type Batch, batchBytes, configurationAfter } from "../terms/batch.ts";
+import { type Configuration, FOUNDING_EPOCH } from "../terms/configuration.ts";
+import { type Slot, slotAfter } from "../terms/ids.ts";
+import type { InformPart, PromiseEntry, SnapshotMeta } from "../terms/message.ts";
+import { type Outbox, persist } from "../terms/outbox.ts";
+import { durableDecided, evict, heldValue, lastStored } from "../terms/record.ts";
+import type { ReplicaState } from "../terms/state.ts";
 
 /** The most payload bytes of decided batches that stay in memory once they are on disk. */
 const RECENT_BYTES_MAX = 1024 * 1024;

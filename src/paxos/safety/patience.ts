@@ -2,9 +2,9 @@
  * Slow is not dead (PROTOCOL §2.4). The timeouts in the settings are floors: for each peer they grow with its round trips, and shrink
  * again. They run on a clock that leaves out this server's own stalls. No rule of Paxos may depend on either.
  */
-import type { Address, Micros } from "../terms/ids.js";
-import { micros, type Peer, type ReplicaState, smoothed } from "../terms/state.js";
-import { otherVoters } from "./peers.js";
+import type { Address, Micros } from "../terms/ids.ts";
+import { micros, type Peer, type ReplicaState, smoothed } from "../terms/state.ts";
+import { otherVoters } from "./peers.ts";
 
 /** In each Ping interval, a peer's delay shrinks by this share of itself: it halves in 14 s. */
 const SHRINK_SHARE = 1 / 200;

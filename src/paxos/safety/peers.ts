@@ -2,10 +2,10 @@
  * Checks senders against the roster (the list of members), and selects the recipients of messages.
  * A sender counts towards a quorum only if its replica id and its disk id both match the roster (PROTOCOL §1.3, invariant 19).
  */
-import { assert } from "../../base/assert.js";
-import { LEVEL_SERVING } from "../../base/levels.js";
-import { canShrink } from "../../base/shrinking.js";
-import { type Batch, configurationAfter } from "../terms/batch.js";
+import { assert } from "../../base/assert.ts";
+import { LEVEL_SERVING } from "../../base/levels.ts";
+import { canShrink } from "../../base/shrinking.ts";
+import { type Batch, configurationAfter } from "../terms/batch.ts";
 import {
   type Configuration,
   FOUNDING_EPOCH,
@@ -15,11 +15,11 @@ import {
   levelOf,
   type QuorumPolicy,
   rosterEntry,
-} from "../terms/configuration.js";
-import { type Address, BOOTS_END, type ReplicaId, UNASSIGNED } from "../terms/ids.js";
-import { kinshipOf, type Origin } from "../terms/kinship.js";
-import type { Peer, ReplicaState } from "../terms/state.js";
-import { currentConfiguration } from "./log.js";
+} from "../terms/configuration.ts";
+import { type Address, BOOTS_END, type ReplicaId, UNASSIGNED } from "../terms/ids.ts";
+import { kinshipOf, type Origin } from "../terms/kinship.ts";
+import type { Peer, ReplicaState } from "../terms/state.ts";
+import { currentConfiguration } from "./log.ts";
 
 /** Whether a cluster has assigned a replica id to this disk. A server on a new disk gets a new id. */
 export function hasIdentity(state: ReplicaState): boolean {

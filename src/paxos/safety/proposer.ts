@@ -3,15 +3,15 @@
  * It proposes batches in slot order, and the "window" limits how many may be undecided at once.
  * It must never propose two batches for one slot in one ballot (invariant 6). Acceptances are counted in tally.ts.
  */
-import { assert, present } from "../../base/assert.js";
-import { type Ballot, compareBallots, equalBallots } from "../terms/ballot.js";
-import type { Batch } from "../terms/batch.js";
-import { type Slot, slotAfter } from "../terms/ids.js";
-import { type Outbox, persist, send } from "../terms/outbox.js";
-import { NOT_DUE, type Proposal, type ReplicaState } from "../terms/state.js";
-import { awaitsSnapshot, currentConfiguration, informPart } from "./log.js";
-import { otherAcceptors } from "./peers.js";
-import { isFarBehind, isShortOfRoom, takesNoValues } from "./suspicion.js";
+import { assert, present } from "../../base/assert.ts";
+import { type Ballot, compareBallots, equalBallots } from "../terms/ballot.ts";
+import type { Batch } from "../terms/batch.ts";
+import { type Slot, slotAfter } from "../terms/ids.ts";
+import { type Outbox, persist, send } from "../terms/outbox.ts";
+import { NOT_DUE, type Proposal, type ReplicaState } from "../terms/state.ts";
+import { awaitsSnapshot, currentConfiguration, informPart } from "./log.ts";
+import { otherAcceptors } from "./peers.ts";
+import { isFarBehind, isShortOfRoom, takesNoValues } from "./suspicion.ts";
 
 /**
  * Whether a new batch can be proposed now.

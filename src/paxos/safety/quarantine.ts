@@ -2,12 +2,12 @@
  * Quarantine (PROTOCOL §6). A replica whose data cannot be trusted marks its disk permanently and leaves the protocol.
  * Its server stays up to report the reason. No code may lift a quarantine: the only way back is an empty disk.
  */
-import { SLOT_ZERO, type Slot } from "../terms/ids.js";
-import { type Outbox, persist } from "../terms/outbox.js";
-import type { QuarantineCause } from "../terms/record.js";
-import type { ReplicaState } from "../terms/state.js";
-import { isLoneFounder } from "./peers.js";
-import { stepDown } from "./proposer.js";
+import { SLOT_ZERO, type Slot } from "../terms/ids.ts";
+import { type Outbox, persist } from "../terms/outbox.ts";
+import type { QuarantineCause } from "../terms/record.ts";
+import type { ReplicaState } from "../terms/state.ts";
+import { isLoneFounder } from "./peers.ts";
+import { stepDown } from "./proposer.ts";
 
 /** Marks the disk as untrustworthy after `slot`. From the next step on, the replica ignores every event. */
 export function enterQuarantine(state: ReplicaState, out: Outbox, why: { readonly slot: Slot; readonly cause: QuarantineCause }): void {

@@ -2,8 +2,8 @@
  * The reasons for refusing a message, and the alarm that most of them raise. Correct servers never cause that alarm, so the simulator
  * treats it as a violation. A bad message must never stop the server: assertions are only for our own state.
  */
-import { notice, type Outbox } from "../terms/outbox.js";
-import type { Peer, ReplicaState } from "../terms/state.js";
+import { notice, type Outbox } from "../terms/outbox.ts";
+import type { Peer, ReplicaState } from "../terms/state.ts";
 
 /** The alarm's code in the server's log. */
 export const ALARM = "refused-message";

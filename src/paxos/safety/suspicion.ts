@@ -2,12 +2,12 @@
  * Failure detection: uses timeouts to guess which voters and disks respond. No rule of Paxos may depend on these guesses. They are in
  * `safety/` only because they add waits: the tally waits for healthy voters (PROTOCOL §1.5), and the proposer for room.
  */
-import type { Configuration } from "../terms/configuration.js";
-import type { Micros, ReplicaId } from "../terms/ids.js";
-import type { DiskState } from "../terms/message.js";
-import { micros, type Peer, type ReplicaState } from "../terms/state.js";
-import { patienceWith } from "./patience.js";
-import { hasQuorum, isCounted, otherVoters, peerOf } from "./peers.js";
+import type { Configuration } from "../terms/configuration.ts";
+import type { Micros, ReplicaId } from "../terms/ids.ts";
+import type { DiskState } from "../terms/message.ts";
+import { micros, type Peer, type ReplicaState } from "../terms/state.ts";
+import { patienceWith } from "./patience.ts";
+import { hasQuorum, isCounted, otherVoters, peerOf } from "./peers.ts";
 
 /** Whether the voter is silent, has stopped accepting, or has a full or stalled disk. The timeout is at least suspectMs (PROTOCOL §0). */
 export function isUnresponsive(state: ReplicaState, voter: ReplicaId): boolean {

@@ -3,19 +3,19 @@
  * It counts its own acceptance only after its own sync, and a replica only in a configuration in which it votes.
  */
 
-import { equalBallots } from "../terms/ballot.js";
-import { configurationAfter } from "../terms/batch.js";
-import { isMajority, isQuorum } from "../terms/configuration.js";
-import { type ReplicaId, slotAfter } from "../terms/ids.js";
-import type { Accepted } from "../terms/message.js";
-import type { Outbox } from "../terms/outbox.js";
-import type { Coordinator, Peer, Proposal, ReplicaState } from "../terms/state.js";
-import { remember } from "./disk-memory.js";
-import { advance, decidedDigest } from "./log.js";
-import { noteAcceptTime, recentLongest } from "./patience.js";
-import { hasQuorum, isAcceptor } from "./peers.js";
-import { pumpAdopted, stepDown } from "./proposer.js";
-import { isUnresponsive } from "./suspicion.js";
+import { equalBallots } from "../terms/ballot.ts";
+import { configurationAfter } from "../terms/batch.ts";
+import { isMajority, isQuorum } from "../terms/configuration.ts";
+import { type ReplicaId, slotAfter } from "../terms/ids.ts";
+import type { Accepted } from "../terms/message.ts";
+import type { Outbox } from "../terms/outbox.ts";
+import type { Coordinator, Peer, Proposal, ReplicaState } from "../terms/state.ts";
+import { remember } from "./disk-memory.ts";
+import { advance, decidedDigest } from "./log.ts";
+import { noteAcceptTime, recentLongest } from "./patience.ts";
+import { hasQuorum, isAcceptor } from "./peers.ts";
+import { pumpAdopted, stepDown } from "./proposer.ts";
+import { isUnresponsive } from "./suspicion.ts";
 
 /**
  * Records a voter's acceptances in our ballot. `decideAccepted` checks for a quorum at the end of the step.

@@ -1,7 +1,7 @@
 /** Ballots: a total order by round, then by replica, and their text. Table and small exhaustive checks. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BALLOT_ZERO, ballot, compareBallots, equalBallots, formatBallot } from "./ballot.js";
+import { BALLOT_ZERO, ballot, compareBallots, equalBallots, formatBallot } from "./ballot.ts";
 
 const SMALL = [0, 1, 2, 3].flatMap((round) => [0, 1, 2].map((replica) => ballot(round, replica)));
 

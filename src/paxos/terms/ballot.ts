@@ -1,6 +1,6 @@
 /** Ballots: totally ordered attempts to coordinate. Each is unique, because ReplicaIds are never reused and no replica reuses a round. */
-import { assert } from "../../base/assert.js";
-import { type ReplicaId, replicaId, UNASSIGNED } from "./ids.js";
+import { assert } from "../../base/assert.ts";
+import { type ReplicaId, replicaId, UNASSIGNED } from "./ids.ts";
 
 /** Compared by round, then by replica. Lamport, Paxos Made Simple, §2.4: different proposers draw from disjoint sets. */
 export type Ballot = { readonly round: number; readonly replica: ReplicaId };

@@ -1,10 +1,10 @@
 /** Batches: digests tell kind and payload apart, payloads are shared, bad bytes are MalformedBytes. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
-import { seedPrng } from "../../base/prng.js";
-import { randomBatch, randomConfiguration } from "../testing/random-message.js";
-import { BATCH_KIND, BATCH_PAYLOAD_MAX, type Batch, commandsBatch, configurationBatch, decodeBatch, NOOP_BATCH } from "./batch.js";
+import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.ts";
+import { seedPrng } from "../../base/prng.ts";
+import { randomBatch, randomConfiguration } from "../testing/random-message.ts";
+import { BATCH_KIND, BATCH_PAYLOAD_MAX, type Batch, commandsBatch, configurationBatch, decodeBatch, NOOP_BATCH } from "./batch.ts";
 
 test("decoding kind and payload gives the batch again, its payload shared", () => {
   const prng = seedPrng(1);

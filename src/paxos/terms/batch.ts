@@ -2,9 +2,9 @@
  * A batch is the value of one slot. The commands in a batch are bytes that this layer never looks into.
  * A batch is immutable, and its payload must not be written to again: log, peers and state machine share the one buffer.
  */
-import { ByteReader, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.js";
-import { type Hash64, hashBytes } from "../../base/hash64.js";
-import { type Configuration, encodeConfiguration, readConfiguration } from "./configuration.js";
+import { ByteReader, EMPTY_BYTES, MalformedBytes } from "../../base/bytes.ts";
+import { type Hash64, hashBytes } from "../../base/hash64.ts";
+import { type Configuration, encodeConfiguration, readConfiguration } from "./configuration.ts";
 
 /** `digest` identifies kind and payload among honest servers. */
 export type Batch =

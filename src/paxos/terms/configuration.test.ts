@@ -4,9 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";
-import { seedPrng } from "../../base/prng.js";
-import { randomConfiguration } from "../testing/random-message.js";
+import { ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.ts";
+import { seedPrng } from "../../base/prng.ts";
+import { randomConfiguration } from "../testing/random-message.ts";
 import {
   type Configuration,
   encodeConfiguration,
@@ -16,8 +16,8 @@ import {
   MEMBERS_MAX,
   readConfiguration,
   rosterEntry,
-} from "./configuration.js";
-import { address, diskId, replicaId } from "./ids.js";
+} from "./configuration.ts";
+import { address, diskId, replicaId } from "./ids.ts";
 
 const disk = (n: number) => diskId(n.toString(16).padStart(32, "0"));
 const members = (count: number) => Array.from({ length: count }, (_, i) => ({ address: address(`h${i + 1}:1`), diskId: disk(i + 1) }));

@@ -3,9 +3,9 @@
  * Configurations are log entries, so the decided prefix below a slot determines its configuration.
  * Quorums are counted only here, and always over the logged voters, never over the servers that happen to answer.
  */
-import { assert } from "../../base/assert.js";
-import { type ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.js";
-import { isKnownLevel, LEVEL_MAX, LEVEL_MIN } from "../../base/levels.js";
+import { assert } from "../../base/assert.ts";
+import { type ByteReader, ByteWriter, MalformedBytes } from "../../base/bytes.ts";
+import { isKnownLevel, LEVEL_MAX, LEVEL_MIN } from "../../base/levels.ts";
 import {
   type Address,
   type DiskId,
@@ -17,8 +17,8 @@ import {
   type ReplicaId,
   replicaId,
   UNASSIGNED,
-} from "./ids.js";
-import { type Label, readLabel, writeLabel } from "./label.js";
+} from "./ids.ts";
+import { type Label, readLabel, writeLabel } from "./label.ts";
 
 /** A member: `electable` ones may be made voters without an operator. */
 export type RosterEntry = {

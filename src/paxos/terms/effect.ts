@@ -3,13 +3,13 @@
  * The types enforce the rule of durability: a pledge outside `thenSend` does not compile.
  */
 
-import type { Hash64 } from "../../base/hash64.js";
-import type { LogCode } from "../../base/log-codes.js";
-import type { Ballot } from "./ballot.js";
-import type { Batch } from "./batch.js";
-import type { Address, Micros, Slot } from "./ids.js";
-import type { CatchUpReply, Header, MembershipChange, Message, Notice, Pledge, SnapshotMeta } from "./message.js";
-import type { Durable, WalRecord } from "./record.js";
+import type { Hash64 } from "../../base/hash64.ts";
+import type { LogCode } from "../../base/log-codes.ts";
+import type { Ballot } from "./ballot.ts";
+import type { Batch } from "./batch.ts";
+import type { Address, Micros, Slot } from "./ids.ts";
+import type { CatchUpReply, Header, MembershipChange, Message, Notice, Pledge, SnapshotMeta } from "./message.ts";
+import type { Durable, WalRecord } from "./record.ts";
 
 /** Where a message goes: the address a replica is listed under, so that a new server can be reached as well. */
 export type Destination = Address;

@@ -1,8 +1,8 @@
 /** The protocol's identifiers, branded so that they cannot be confused. Only the constructors here may use `as`. */
-import { parseAddress } from "../../base/address.js";
-import { assert } from "../../base/assert.js";
-import type { Brand } from "../../base/brand.js";
-import { MalformedBytes } from "../../base/bytes.js";
+import { parseAddress } from "../../base/address.ts";
+import { assert } from "../../base/assert.ts";
+import type { Brand } from "../../base/brand.ts";
+import { MalformedBytes } from "../../base/bytes.ts";
 
 /** A replica of one cluster: given by the log, one per disk life, never reused (PROTOCOL §1.2). From 1 on. */
 export type ReplicaId = Brand<number, "ReplicaId">;

@@ -3,7 +3,7 @@
  * (PROTOCOL §4.7). Two independent recoveries get the same number and differ only in their random parts. A server that is not `same` is
  * never counted, and is told why.
  */
-import type { ClusterId, Lineage } from "./ids.js";
+import type { ClusterId, Lineage } from "./ids.ts";
 
 /** The cluster and lineage that a message, a Hello or a data directory belongs to. */
 export type Origin = { readonly clusterId: ClusterId; readonly lineage: Lineage };

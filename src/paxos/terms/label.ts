@@ -1,6 +1,6 @@
 /** The name and client address that a server announces (PROTOCOL §4.7). They are for people and clients: no decision may depend on them. */
-import { type ByteReader, type ByteWriter, MalformedBytes } from "../../base/bytes.js";
-import { utf8Encode } from "../../base/utf8.js";
+import { type ByteReader, type ByteWriter, MalformedBytes } from "../../base/bytes.ts";
+import { utf8Encode } from "../../base/utf8.ts";
 
 /** Both parts may change between two starts of a server. */
 export type Label = {

@@ -3,13 +3,13 @@
  * the rule of durability: a pledge makes a claim about our disk, and is sent only after its record is synced.
  */
 
-import type { Hash64 } from "../../base/hash64.js";
-import { type Build, LEVEL_MAX } from "../../base/levels.js";
-import { BALLOT_ZERO, type Ballot } from "./ballot.js";
-import type { Batch } from "./batch.js";
-import type { Configuration } from "./configuration.js";
-import { type Address, type ClusterId, type DiskId, type Lineage, type ReplicaId, SLOT_ZERO, type Slot } from "./ids.js";
-import type { Label } from "./label.js";
+import type { Hash64 } from "../../base/hash64.ts";
+import { type Build, LEVEL_MAX } from "../../base/levels.ts";
+import { BALLOT_ZERO, type Ballot } from "./ballot.ts";
+import type { Batch } from "./batch.ts";
+import type { Configuration } from "./configuration.ts";
+import { type Address, type ClusterId, type DiskId, type Lineage, type ReplicaId, SLOT_ZERO, type Slot } from "./ids.ts";
+import type { Label } from "./label.ts";
 
 /** The newest version of the protocol that a Hello may name. The version is the level of the sender's cluster. */
 export const PEER_VERSION = LEVEL_MAX;

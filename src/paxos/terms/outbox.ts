@@ -2,13 +2,13 @@
  * Collects the effects of one step in the order in which they must run. Only this file assigns an lsn (log sequence number), fixes a header
  * or applies a record, so a pledge always follows the records that it depends on.
  */
-import { lastOf } from "../../base/arrays.js";
-import type { LogCode } from "../../base/log-codes.js";
-import type { Effect, PledgeSend } from "./effect.js";
-import type { Address } from "./ids.js";
-import type { Header, Notice, Pledge } from "./message.js";
-import { applyRecord, payloadBytes, type WalRecord } from "./record.js";
-import type { ReplicaState } from "./state.js";
+import { lastOf } from "../../base/arrays.ts";
+import type { LogCode } from "../../base/log-codes.ts";
+import type { Effect, PledgeSend } from "./effect.ts";
+import type { Address } from "./ids.ts";
+import type { Header, Notice, Pledge } from "./message.ts";
+import { applyRecord, payloadBytes, type WalRecord } from "./record.ts";
+import type { ReplicaState } from "./state.ts";
 
 export type Outbox = Effect[];
 

@@ -4,15 +4,15 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { hashBytes } from "../../base/hash64.js";
-import { nextInt, type Prng, seedPrng } from "../../base/prng.js";
-import { utf8Encode } from "../../base/utf8.js";
-import { ballot, compareBallots } from "./ballot.js";
-import { commandsBatch } from "./batch.js";
-import { genesisConfiguration } from "./configuration.js";
-import { address, clusterId, diskId, replicaId, slot } from "./ids.js";
-import type { SnapshotMeta } from "./message.js";
-import { applyRecord, type Durable, durableDecided, emptyDurable, type WalRecord } from "./record.js";
+import { hashBytes } from "../../base/hash64.ts";
+import { nextInt, type Prng, seedPrng } from "../../base/prng.ts";
+import { utf8Encode } from "../../base/utf8.ts";
+import { ballot, compareBallots } from "./ballot.ts";
+import { commandsBatch } from "./batch.ts";
+import { genesisConfiguration } from "./configuration.ts";
+import { address, clusterId, diskId, replicaId, slot } from "./ids.ts";
+import type { SnapshotMeta } from "./message.ts";
+import { applyRecord, type Durable, durableDecided, emptyDurable, type WalRecord } from "./record.ts";
 
 const DISK = diskId("1".repeat(32));
 const CONFIGURATION = genesisConfiguration([{ address: address("a:1"), diskId: DISK }]);

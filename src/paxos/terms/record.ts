@@ -3,12 +3,12 @@
  * A running replica applies each record when it hands it to the disk, and recovery applies the records that it reads back.
  * Both use `applyRecord`, so a restart reaches the same state. Besides it, only `evict` and `leaveOnDisk` may write to `Durable`.
  */
-import { assert, unreachable } from "../../base/assert.js";
-import { type Hash64, ZERO_HASH } from "../../base/hash64.js";
-import { LEVEL_MIN } from "../../base/levels.js";
-import { BALLOT_ZERO, type Ballot, compareBallots } from "./ballot.js";
-import { type Batch, storedBatch } from "./batch.js";
-import { type Configuration, levelOf } from "./configuration.js";
+import { assert, unreachable } from "../../base/assert.ts";
+import { type Hash64, ZERO_HASH } from "../../base/hash64.ts";
+import { LEVEL_MIN } from "../../base/levels.ts";
+import { BALLOT_ZERO, type Ballot, compareBallots } from "./ballot.ts";
+import { type Batch, storedBatch } from "./batch.ts";
+import { type Configuration, levelOf } from "./configuration.ts";
 import {
   type ClusterId,
   type DiskId,
@@ -20,8 +20,8 @@ import {
   type Slot,
   slot as slotOf,
   UNASSIGNED,
-} from "./ids.js";
-import type { SnapshotMeta } from "./message.js";
+} from "./ids.ts";
+import type { SnapshotMeta } from "./message.ts";
 
 export type WalRecord =
   /** The process started on this disk for the `boot`th time. The storage writes it before the core runs. `start`: see Durable. */

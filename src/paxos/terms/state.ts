@@ -2,13 +2,13 @@
  * The whole state of one replica as one value: the durable part, which only `applyRecord` changes, and the part that a crash loses.
  * The other modules are functions over this value and keep no state of their own.
  */
-import { assert } from "../../base/assert.js";
-import { type Hash64, ZERO_HASH } from "../../base/hash64.js";
-import type { Build } from "../../base/levels.js";
-import { type Prng, seedPrng } from "../../base/prng.js";
-import { BALLOT_ZERO, type Ballot } from "./ballot.js";
-import type { Batch } from "./batch.js";
-import type { Configuration, QuorumPolicy } from "./configuration.js";
+import { assert } from "../../base/assert.ts";
+import { type Hash64, ZERO_HASH } from "../../base/hash64.ts";
+import type { Build } from "../../base/levels.ts";
+import { type Prng, seedPrng } from "../../base/prng.ts";
+import { BALLOT_ZERO, type Ballot } from "./ballot.ts";
+import type { Batch } from "./batch.ts";
+import type { Configuration, QuorumPolicy } from "./configuration.ts";
 import {
   type Address,
   type ClusterId,
@@ -22,8 +22,8 @@ import {
   SLOT_ZERO,
   type Slot,
   UNASSIGNED,
-} from "./ids.js";
-import type { Label } from "./label.js";
+} from "./ids.ts";
+import type { Label } from "./label.ts";
 import {
   type Beginning,
   type DiskMemory,
@@ -36,8 +36,8 @@ import {
   type Priority,
   type PromiseReply,
   type SnapshotMeta,
-} from "./message.js";
-import { type Durable, emptyDurable } from "./record.js";
+} from "./message.ts";
+import { type Durable, emptyDurable } from "./record.ts";
 
 /** A replica's settings. Times in milliseconds, sizes in bytes. */
 export type ReplicaOptions = {

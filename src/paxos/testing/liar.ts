@@ -2,18 +2,18 @@
  * Members that lie within the form: messages at random whose fields are mostly what the victim knows or waits for, so that they get past
  * the door and deep into the rules. Paxos is not Byzantine: a liar may harm data. It must not end a server (PROTOCOL §1.10).
  */
-import { crc32c } from "../../base/crc32c.js";
-import { chainHash, type Hash64 } from "../../base/hash64.js";
-import { nextChance, nextInt, type Prng } from "../../base/prng.js";
-import { MESSAGE_KIND } from "../codec/message-codec.js";
-import type { ReplicaState } from "../replica.js";
-import { hasIdentity, lifeOf } from "../safety/peers.js";
-import { ballot, ROUND_LEAP_MAX } from "../terms/ballot.js";
-import { type Batch, configurationBatch, NOOP_BATCH } from "../terms/batch.js";
-import { slotAfter } from "../terms/ids.js";
-import type { Message } from "../terms/message.js";
-import type { Peer } from "../terms/state.js";
-import { randomBatch, randomMessage } from "./random-message.js";
+import { crc32c } from "../../base/crc32c.ts";
+import { chainHash, type Hash64 } from "../../base/hash64.ts";
+import { nextChance, nextInt, type Prng } from "../../base/prng.ts";
+import { MESSAGE_KIND } from "../codec/message-codec.ts";
+import type { ReplicaState } from "../replica.ts";
+import { hasIdentity, lifeOf } from "../safety/peers.ts";
+import { ballot, ROUND_LEAP_MAX } from "../terms/ballot.ts";
+import { type Batch, configurationBatch, NOOP_BATCH } from "../terms/batch.ts";
+import { slotAfter } from "../terms/ids.ts";
+import type { Message } from "../terms/message.ts";
+import type { Peer } from "../terms/state.ts";
+import { randomBatch, randomMessage } from "./random-message.ts";
 
 /** Hello and Reminder apart, whose lies only shut out their speaker or their hearer. */
 const KINDS = (Object.keys(MESSAGE_KIND) as Message["kind"][]).filter((kind) => kind !== "hello" && kind !== "reminder");

@@ -1,9 +1,9 @@
 /** One real replica for tests of what it does with a single message or request: small limits, the times of the transcripts, nobody around it. */
 
-import { createReplica, type ReplicaState, step } from "../replica.js";
-import type { Effect } from "../terms/effect.js";
-import type { Address } from "../terms/ids.js";
-import { STATIC_VOTERS } from "./static-voters.js";
+import { createReplica, type ReplicaState, step } from "../replica.ts";
+import type { Effect } from "../terms/effect.ts";
+import type { Address } from "../terms/ids.ts";
+import { STATIC_VOTERS } from "./static-voters.ts";
 
 /** Lets time pass as a server does, tick by tick: to the replica, one long gap is a stall of its process. Returns all effects. */
 export function tickUntil(state: ReplicaState, now: number): readonly Effect[] {

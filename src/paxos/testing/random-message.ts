@@ -2,14 +2,14 @@
  * Messages at random, of every kind and with every optional field present and absent, for tests of codecs and
  * descriptions. Must never make a message that a correct server would refuse to encode.
  */
-import { unreachable } from "../../base/assert.js";
-import { type Hash64, hash64 } from "../../base/hash64.js";
-import { LEVEL_MAX } from "../../base/levels.js";
-import { nextChance, nextInt, nextU32, type Prng } from "../../base/prng.js";
-import { randomBytes } from "../../base/testing/mutation.js";
-import { type Ballot, ballot } from "../terms/ballot.js";
-import { type Batch, commandsBatch, configurationBatch, NOOP_BATCH } from "../terms/batch.js";
-import { atLevel, type Configuration, genesisConfiguration } from "../terms/configuration.js";
+import { unreachable } from "../../base/assert.ts";
+import { type Hash64, hash64 } from "../../base/hash64.ts";
+import { LEVEL_MAX } from "../../base/levels.ts";
+import { nextChance, nextInt, nextU32, type Prng } from "../../base/prng.ts";
+import { randomBytes } from "../../base/testing/mutation.ts";
+import { type Ballot, ballot } from "../terms/ballot.ts";
+import { type Batch, commandsBatch, configurationBatch, NOOP_BATCH } from "../terms/batch.ts";
+import { atLevel, type Configuration, genesisConfiguration } from "../terms/configuration.ts";
 import {
   type Address,
   address,
@@ -24,7 +24,7 @@ import {
   SLOTS_END,
   type Slot,
   slot,
-} from "../terms/ids.js";
+} from "../terms/ids.ts";
 import {
   type Beginning,
   type Header,
@@ -34,7 +34,7 @@ import {
   type NackReason,
   PEER_VERSION,
   type SnapshotMeta,
-} from "../terms/message.js";
+} from "../terms/message.ts";
 
 const EDGES = [0, 1, 127, 128, 16_383, 16_384, 2 ** 31, 2 ** 32, 2 ** 32 + 1, 2 ** 45, Number.MAX_SAFE_INTEGER];
 const NACK_REASONS: readonly NackReason[] = ["ballot", "granted", "noSpace", "behind", "failing"];

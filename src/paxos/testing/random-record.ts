@@ -1,13 +1,13 @@
 /** Random log records for the tests of codecs and of storage: any value the types allow, not only those a replica would write. */
-import { hashBytes } from "../../base/hash64.js";
-import { LEVEL_MAX } from "../../base/levels.js";
-import { nextInt, nextU32, type Prng } from "../../base/prng.js";
-import { randomBytes } from "../../base/testing/mutation.js";
-import { ballot } from "../terms/ballot.js";
-import { clusterId, diskId, replicaId, type Slot, slot } from "../terms/ids.js";
-import type { SnapshotMeta } from "../terms/message.js";
-import type { WalRecord } from "../terms/record.js";
-import { randomBatch, randomConfiguration } from "./random-message.js";
+import { hashBytes } from "../../base/hash64.ts";
+import { LEVEL_MAX } from "../../base/levels.ts";
+import { nextInt, nextU32, type Prng } from "../../base/prng.ts";
+import { randomBytes } from "../../base/testing/mutation.ts";
+import { ballot } from "../terms/ballot.ts";
+import { clusterId, diskId, replicaId, type Slot, slot } from "../terms/ids.ts";
+import type { SnapshotMeta } from "../terms/message.ts";
+import type { WalRecord } from "../terms/record.ts";
+import { randomBatch, randomConfiguration } from "./random-message.ts";
 
 export const RECORD_KINDS: ReadonlyArray<WalRecord["kind"]> = [
   "boot",

@@ -3,20 +3,20 @@
  * hash. Runs the effects one by one, and lets server-checks.ts see each step. It has no time, no
  * network and no randomness of its own: the transcript decides when things happen and what is lost.
  */
-import { assert, present, unreachable } from "../../base/assert.js";
-import { ByteReader, ByteWriter, concatBytes } from "../../base/bytes.js";
-import { crc32c } from "../../base/crc32c.js";
-import { chainHash, type Hash64, hashBytes, ZERO_HASH } from "../../base/hash64.js";
-import { readHash, writeHash } from "../codec/message-fields.js";
-import { foundersConfiguration } from "../membership/restored.js";
-import { createReplica, type ReplicaOptions, type ReplicaState, snapshotBase, step } from "../replica.js";
-import type { Batch } from "../terms/batch.js";
-import type { Effect, Event } from "../terms/effect.js";
-import { type Address, type DiskId, type Micros, SLOT_ZERO, type Slot, slot } from "../terms/ids.js";
-import type { Header, Message, SnapshotMeta } from "../terms/message.js";
-import { applyRecord, copyDurable, type Durable, emptyDurable } from "../terms/record.js";
-import type { History } from "./invariants/cluster.js";
-import { ServerChecks } from "./server-checks.js";
+import { assert, present, unreachable } from "../../base/assert.ts";
+import { ByteReader, ByteWriter, concatBytes } from "../../base/bytes.ts";
+import { crc32c } from "../../base/crc32c.ts";
+import { chainHash, type Hash64, hashBytes, ZERO_HASH } from "../../base/hash64.ts";
+import { readHash, writeHash } from "../codec/message-fields.ts";
+import { foundersConfiguration } from "../membership/restored.ts";
+import { createReplica, type ReplicaOptions, type ReplicaState, snapshotBase, step } from "../replica.ts";
+import type { Batch } from "../terms/batch.ts";
+import type { Effect, Event } from "../terms/effect.ts";
+import { type Address, type DiskId, type Micros, SLOT_ZERO, type Slot, slot } from "../terms/ids.ts";
+import type { Header, Message, SnapshotMeta } from "../terms/message.ts";
+import { applyRecord, copyDurable, type Durable, emptyDurable } from "../terms/record.ts";
+import type { History } from "./invariants/cluster.ts";
+import { ServerChecks } from "./server-checks.ts";
 
 export type PersistEffect = Extract<Effect, { kind: "persist" }>;
 export type SnapshotFile = { readonly meta: SnapshotMeta; readonly chunks: Map<number, Uint8Array> };

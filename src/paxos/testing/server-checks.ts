@@ -1,15 +1,15 @@
 /** Checks what one server of a transcript does against the history of the whole cluster: the invariants of PROTOCOL §7.1. */
-import { present } from "../../base/assert.js";
-import { settlingSlot } from "../membership/settling.js";
-import { type ReplicaState, step } from "../replica.js";
-import { currentConfiguration } from "../safety/log.js";
-import { peerOf } from "../safety/peers.js";
-import { type Ballot, equalBallots } from "../terms/ballot.js";
-import type { Batch } from "../terms/batch.js";
-import type { Effect, Event, PledgeSend } from "../terms/effect.js";
-import type { Address, Slot } from "../terms/ids.js";
-import type { PromiseReply, SnapshotMeta } from "../terms/message.js";
-import { type Durable, durableDecided, type WalRecord } from "../terms/record.js";
+import { present } from "../../base/assert.ts";
+import { settlingSlot } from "../membership/settling.ts";
+import { type ReplicaState, step } from "../replica.ts";
+import { currentConfiguration } from "../safety/log.ts";
+import { peerOf } from "../safety/peers.ts";
+import { type Ballot, equalBallots } from "../terms/ballot.ts";
+import type { Batch } from "../terms/batch.ts";
+import type { Effect, Event, PledgeSend } from "../terms/effect.ts";
+import type { Address, Slot } from "../terms/ids.ts";
+import type { PromiseReply, SnapshotMeta } from "../terms/message.ts";
+import { type Durable, durableDecided, type WalRecord } from "../terms/record.ts";
 import {
   checkActivation,
   checkAlarms,
@@ -28,7 +28,7 @@ import {
   historyAfterRecovery,
   noteRestoredFounding,
   noteStart,
-} from "./invariants/cluster.js";
+} from "./invariants/cluster.ts";
 
 type Checked = {
   readonly address: Address;

@@ -2,17 +2,17 @@
  * The cluster of a transcript: nothing happens by itself. Messages arrive at once and in order, disks sync at once, clocks
  * stand still, until a command holds, cuts or moves them. Writes down what a reader must see, and leaves the noise out.
  */
-import { EventHeap } from "../../../sim/engine/event-heap.js";
-import { assert, present } from "../../base/assert.js";
-import { chainHash } from "../../base/hash64.js";
-import { headerOf, owesInform } from "../replica.js";
-import type { Effect, Event } from "../terms/effect.js";
-import { diskId } from "../terms/ids.js";
-import type { Header, Message } from "../terms/message.js";
-import { describeEffect, describeEvent, describeMessage, describePledge, type Naming } from "../views/describe.js";
-import { checkRead, createHistory, readFloor } from "./invariants/cluster.js";
-import { type ScriptedHooks, ScriptedServer } from "./scripted-server.js";
-import { addressOf, type Limits, nameOf, optionsOf } from "./transcript-servers.js";
+import { EventHeap } from "../../../sim/engine/event-heap.ts";
+import { assert, present } from "../../base/assert.ts";
+import { chainHash } from "../../base/hash64.ts";
+import { headerOf, owesInform } from "../replica.ts";
+import type { Effect, Event } from "../terms/effect.ts";
+import { diskId } from "../terms/ids.ts";
+import type { Header, Message } from "../terms/message.ts";
+import { describeEffect, describeEvent, describeMessage, describePledge, type Naming } from "../views/describe.ts";
+import { checkRead, createHistory, readFloor } from "./invariants/cluster.ts";
+import { type ScriptedHooks, ScriptedServer } from "./scripted-server.ts";
+import { addressOf, type Limits, nameOf, optionsOf } from "./transcript-servers.ts";
 
 /** A message on its way. */
 export type Flight = { readonly from: string; readonly to: string; readonly header: Header; readonly message: Message };

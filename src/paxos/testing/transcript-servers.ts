@@ -3,10 +3,10 @@
  * reader need not look them up, unless its `cluster` line says otherwise.
  */
 
-import { releaseOf, TEST_LEVEL } from "../../base/levels.js";
-import type { ReplicaOptions } from "../replica.js";
-import { type Address, address } from "../terms/ids.js";
-import { memoized } from "./memoized.js";
+import { releaseOf, TEST_LEVEL } from "../../base/levels.ts";
+import type { ReplicaOptions } from "../replica.ts";
+import { type Address, address } from "../terms/ids.ts";
+import { memoized } from "./memoized.ts";
 
 /** Times and limits of a transcript's servers unless its `cluster` line says otherwise. */
 export type Limits = {

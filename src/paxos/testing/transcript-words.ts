@@ -2,16 +2,16 @@
  * The words of one command of a transcript, and what they stand for: names, texts in quotes, `slot=3`, durations, filters of
  * messages. Throws where something that a command needs is missing or malformed; never does anything with it.
  */
-import { present } from "../../base/assert.js";
-import { type Hash64, hash64 } from "../../base/hash64.js";
-import { utf8Encode } from "../../base/utf8.js";
-import { type Ballot, ballot } from "../terms/ballot.js";
-import { type Batch, commandsBatch } from "../terms/batch.js";
-import { replicaId, type Slot, slot } from "../terms/ids.js";
-import type { MembershipChange } from "../terms/message.js";
-import { memoized } from "./memoized.js";
-import type { Filter } from "./transcript-cluster.js";
-import { addressOf } from "./transcript-servers.js";
+import { present } from "../../base/assert.ts";
+import { type Hash64, hash64 } from "../../base/hash64.ts";
+import { utf8Encode } from "../../base/utf8.ts";
+import { type Ballot, ballot } from "../terms/ballot.ts";
+import { type Batch, commandsBatch } from "../terms/batch.ts";
+import { replicaId, type Slot, slot } from "../terms/ids.ts";
+import type { MembershipChange } from "../terms/message.ts";
+import { memoized } from "./memoized.ts";
+import type { Filter } from "./transcript-cluster.ts";
+import { addressOf } from "./transcript-servers.ts";
 
 /** Cut where a word ends; a quoted text is one word. */
 const WORD = /"[^"]*"|\S+/g;

@@ -3,19 +3,19 @@
  * set up disks, hold and lose messages, and let time pass; all that is said below the rule comes from the real core.
  */
 
-import { assert, present } from "../../base/assert.js";
-import { LEVEL_MAX, LEVEL_SERVING } from "../../base/levels.js";
-import { utf8Encode } from "../../base/utf8.js";
-import { blockedSentence, isActiveCoordinator, isNeeded, type ReplicaOptions, statusOf } from "../replica.js";
-import { commandsBatch } from "../terms/batch.js";
-import { atLevel, genesisConfiguration } from "../terms/configuration.js";
-import { clusterId, diskId, replicaId } from "../terms/ids.js";
-import { applyRecord, type WalRecord } from "../terms/record.js";
-import { checkSynced, createHistory } from "./invariants/cluster.js";
-import { memoized } from "./memoized.js";
-import type { ScriptedDisk } from "./scripted-server.js";
-import { type Filter, type Flight, matches, TranscriptCluster } from "./transcript-cluster.js";
-import { addressOf, buildOptionsOf, type Limits, nameOf } from "./transcript-servers.js";
+import { assert, present } from "../../base/assert.ts";
+import { LEVEL_MAX, LEVEL_SERVING } from "../../base/levels.ts";
+import { utf8Encode } from "../../base/utf8.ts";
+import { blockedSentence, isActiveCoordinator, isNeeded, type ReplicaOptions, statusOf } from "../replica.ts";
+import { commandsBatch } from "../terms/batch.ts";
+import { atLevel, genesisConfiguration } from "../terms/configuration.ts";
+import { clusterId, diskId, replicaId } from "../terms/ids.ts";
+import { applyRecord, type WalRecord } from "../terms/record.ts";
+import { checkSynced, createHistory } from "./invariants/cluster.ts";
+import { memoized } from "./memoized.ts";
+import type { ScriptedDisk } from "./scripted-server.ts";
+import { type Filter, type Flight, matches, TranscriptCluster } from "./transcript-cluster.ts";
+import { addressOf, buildOptionsOf, type Limits, nameOf } from "./transcript-servers.ts";
 import {
   ballotOf,
   changeOf,
@@ -27,7 +27,7 @@ import {
   slotOf,
   textBatch,
   type Words,
-} from "./transcript-words.js";
+} from "./transcript-words.ts";
 
 /** Before a command whose dialogue is not the subject. */
 const QUIETLY = "quietly ";

@@ -1,12 +1,12 @@
 /** n1 of a cluster of two, for tests of what it does with single messages of n2, its only peer. It is in its first life; n2 is in its second. */
-import { type ReplicaState, step } from "../replica.js";
-import type { Ballot } from "../terms/ballot.js";
-import { genesisConfiguration } from "../terms/configuration.js";
-import type { Effect } from "../terms/effect.js";
-import { address, clusterId, diskId, type Lineage, replicaId, SLOT_ZERO, type Slot } from "../terms/ids.js";
-import { EMPTY_BEGINNING, type Header, type Message, PEER_VERSION } from "../terms/message.js";
-import { applyRecord, type Durable, emptyDurable } from "../terms/record.js";
-import { loneReplica } from "./lone-replica.js";
+import { type ReplicaState, step } from "../replica.ts";
+import type { Ballot } from "../terms/ballot.ts";
+import { genesisConfiguration } from "../terms/configuration.ts";
+import type { Effect } from "../terms/effect.ts";
+import { address, clusterId, diskId, type Lineage, replicaId, SLOT_ZERO, type Slot } from "../terms/ids.ts";
+import { EMPTY_BEGINNING, type Header, type Message, PEER_VERSION } from "../terms/message.ts";
+import { applyRecord, type Durable, emptyDurable } from "../terms/record.ts";
+import { loneReplica } from "./lone-replica.ts";
 
 export const LIST = ["n1:1", "n2:1"].map(address);
 export const [N1 = address("?"), N2 = address("?")] = LIST;

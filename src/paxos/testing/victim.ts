@@ -2,18 +2,18 @@
  * One real replica among servers that say anything: its disk, its clock, and nobody who judges what it decides.
  * Everything that it writes must be read back by its next life, and every message that it sends must be encodable. It fails by throwing.
  */
-import { assert } from "../../base/assert.js";
-import { ByteReader, ByteWriter } from "../../base/bytes.js";
-import { type Hash64, ZERO_HASH } from "../../base/hash64.js";
-import { nextChance, nextInt, type Prng } from "../../base/prng.js";
-import { encodeEnvelope } from "../codec/message-codec.js";
-import { readRecord, writeRecord } from "../codec/record-codec.js";
-import { canPropose, createReplica, type ReplicaOptions, type ReplicaState, snapshotBase, step } from "../replica.js";
-import type { Effect, Event } from "../terms/effect.js";
-import type { Address, Slot } from "../terms/ids.js";
-import type { Header, Message, SnapshotMeta } from "../terms/message.js";
-import { applyRecord, copyDurable, type Durable } from "../terms/record.js";
-import { randomBatch } from "./random-message.js";
+import { assert } from "../../base/assert.ts";
+import { ByteReader, ByteWriter } from "../../base/bytes.ts";
+import { type Hash64, ZERO_HASH } from "../../base/hash64.ts";
+import { nextChance, nextInt, type Prng } from "../../base/prng.ts";
+import { encodeEnvelope } from "../codec/message-codec.ts";
+import { readRecord, writeRecord } from "../codec/record-codec.ts";
+import { canPropose, createReplica, type ReplicaOptions, type ReplicaState, snapshotBase, step } from "../replica.ts";
+import type { Effect, Event } from "../terms/effect.ts";
+import type { Address, Slot } from "../terms/ids.ts";
+import type { Header, Message, SnapshotMeta } from "../terms/message.ts";
+import { applyRecord, copyDurable, type Durable } from "../terms/record.ts";
+import { randomBatch } from "./random-message.ts";
 
 type WithoutNow<E> = E extends Event ? Omit<E, "now"> : never;
 

@@ -1,13 +1,13 @@
 /** Why a server does not count, and what may be advised: to start it only once it seems to be down, and never while it runs. Changes nothing. */
-import { CONNECTING_MS } from "../../base/connecting.js";
-import { tooOldSentence } from "../membership/upgrade.js";
-import { hasIdentity, isCounted, sameCluster, votes } from "../safety/peers.js";
-import { answers, isHeard, isLive } from "../safety/suspicion.js";
-import type { RosterEntry } from "../terms/configuration.js";
-import type { Address, ReplicaId } from "../terms/ids.js";
-import { isNamed } from "../terms/outbox.js";
-import { micros, type Peer, type ReplicaState, type StreamRefusal } from "../terms/state.js";
-import { uncountedTexts } from "./explain.js";
+import { CONNECTING_MS } from "../../base/connecting.ts";
+import { tooOldSentence } from "../membership/upgrade.ts";
+import { hasIdentity, isCounted, sameCluster, votes } from "../safety/peers.ts";
+import { answers, isHeard, isLive } from "../safety/suspicion.ts";
+import type { RosterEntry } from "../terms/configuration.ts";
+import type { Address, ReplicaId } from "../terms/ids.ts";
+import { isNamed } from "../terms/outbox.ts";
+import { micros, type Peer, type ReplicaState, type StreamRefusal } from "../terms/state.ts";
+import { uncountedTexts } from "./explain.ts";
 
 /** How long a peer's last message counts as current, ms. Peers send Hello once a second. */
 const PEER_PRESENT_MS = 3000;

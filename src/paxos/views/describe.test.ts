@@ -1,17 +1,17 @@
 /** Descriptions: every message, event and effect in one line that prints; the words of the common ones by example. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ZERO_HASH } from "../../base/hash64.js";
-import { seedPrng } from "../../base/prng.js";
-import { utf8Encode } from "../../base/utf8.js";
-import { MESSAGE_KIND } from "../codec/message-codec.js";
-import { ballot } from "../terms/ballot.js";
-import { commandsBatch, NOOP_BATCH } from "../terms/batch.js";
-import type { Effect } from "../terms/effect.js";
-import { address, clusterId, replicaId, slot } from "../terms/ids.js";
-import type { Header, Message } from "../terms/message.js";
-import { randomMessage } from "../testing/random-message.js";
-import { describeBatch, describeEffect, describeEvent, describeMessage, type Naming } from "./describe.js";
+import { ZERO_HASH } from "../../base/hash64.ts";
+import { seedPrng } from "../../base/prng.ts";
+import { utf8Encode } from "../../base/utf8.ts";
+import { MESSAGE_KIND } from "../codec/message-codec.ts";
+import { ballot } from "../terms/ballot.ts";
+import { commandsBatch, NOOP_BATCH } from "../terms/batch.ts";
+import type { Effect } from "../terms/effect.ts";
+import { address, clusterId, replicaId, slot } from "../terms/ids.ts";
+import type { Header, Message } from "../terms/message.ts";
+import { randomMessage } from "../testing/random-message.ts";
+import { describeBatch, describeEffect, describeEvent, describeMessage, type Naming } from "./describe.ts";
 
 const PLAIN_NAMING: Naming = { address: (named) => named, replica: (replica) => `replica ${replica}` };
 const NAMING: Naming = { address: (named) => named.slice(0, named.indexOf(":")), replica: (replica) => `n${replica}` };

@@ -2,17 +2,17 @@
  * Events and effects of a replica in the words of the protocol, one readable line each: for transcripts, traces and the
  * dump before a failed assertion stops a node. Pure; must never decide anything or hide a difference that matters.
  */
-import { unreachable } from "../../base/assert.js";
-import { toHex } from "../../base/bytes.js";
-import { LEVEL_SERVING } from "../../base/levels.js";
-import { utf8Decode } from "../../base/utf8.js";
-import { formatBallot } from "../terms/ballot.js";
-import type { Batch } from "../terms/batch.js";
-import { type Configuration, levelOf } from "../terms/configuration.js";
-import type { Effect, Event, PledgeSend } from "../terms/effect.js";
-import type { Address, ReplicaId, Slot } from "../terms/ids.js";
-import type { InformPart, MembershipChange, Message, Ping, Pong, PromiseReply, SnapshotMeta } from "../terms/message.js";
-import type { WalRecord } from "../terms/record.js";
+import { unreachable } from "../../base/assert.ts";
+import { toHex } from "../../base/bytes.ts";
+import { LEVEL_SERVING } from "../../base/levels.ts";
+import { utf8Decode } from "../../base/utf8.ts";
+import { formatBallot } from "../terms/ballot.ts";
+import type { Batch } from "../terms/batch.ts";
+import { type Configuration, levelOf } from "../terms/configuration.ts";
+import type { Effect, Event, PledgeSend } from "../terms/effect.ts";
+import type { Address, ReplicaId, Slot } from "../terms/ids.ts";
+import type { InformPart, MembershipChange, Message, Ping, Pong, PromiseReply, SnapshotMeta } from "../terms/message.ts";
+import type { WalRecord } from "../terms/record.ts";
 
 /** How servers are called: "n1" in a transcript, their addresses in a log. */
 export type Naming = {

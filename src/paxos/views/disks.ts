@@ -1,12 +1,12 @@
 /** Sentences about voters whose disks take no new values, as this server knows them. Changes nothing, and no rule may depend on it. */
 
-import { currentConfiguration } from "../safety/log.js";
-import { hasIdentity, hasQuorum, otherVoters, peerOf } from "../safety/peers.js";
-import { answers, ownDisk } from "../safety/suspicion.js";
-import type { Configuration } from "../terms/configuration.js";
-import type { ReplicaId } from "../terms/ids.js";
-import type { DiskState } from "../terms/message.js";
-import type { ReplicaState } from "../terms/state.js";
+import { currentConfiguration } from "../safety/log.ts";
+import { hasIdentity, hasQuorum, otherVoters, peerOf } from "../safety/peers.ts";
+import { answers, ownDisk } from "../safety/suspicion.ts";
+import type { Configuration } from "../terms/configuration.ts";
+import type { ReplicaId } from "../terms/ids.ts";
+import type { DiskState } from "../terms/message.ts";
+import type { ReplicaState } from "../terms/state.ts";
 
 /** The last reported state of a member's disk, even if the member no longer answers. */
 export function diskOf(state: ReplicaState, replica: ReplicaId): DiskState {

@@ -2,15 +2,15 @@
  * Explanations of founding, joining and removal, for operators. They must never change the state, and no rule may depend on their wording.
  */
 
-import { announcedFingerprint, fingerprintOf } from "../membership/restored.js";
-import { hasOtherToken } from "../membership/token.js";
-import { currentConfiguration } from "../safety/log.js";
-import { allPeers, hasIdentity } from "../safety/peers.js";
-import { ROUND_ELECTED_MAX } from "../terms/ballot.js";
-import { type Address, UNASSIGNED } from "../terms/ids.js";
-import { kinshipOf, kinshipText } from "../terms/kinship.js";
-import type { Hello } from "../terms/message.js";
-import type { Peer, ReplicaState } from "../terms/state.js";
+import { announcedFingerprint, fingerprintOf } from "../membership/restored.ts";
+import { hasOtherToken } from "../membership/token.ts";
+import { currentConfiguration } from "../safety/log.ts";
+import { allPeers, hasIdentity } from "../safety/peers.ts";
+import { ROUND_ELECTED_MAX } from "../terms/ballot.ts";
+import { type Address, UNASSIGNED } from "../terms/ids.ts";
+import { kinshipOf, kinshipText } from "../terms/kinship.ts";
+import type { Hello } from "../terms/message.ts";
+import type { Peer, ReplicaState } from "../terms/state.ts";
 
 /** `list` in one order, the same on every server. */
 export function sorted(list: readonly Address[]): Address[] {

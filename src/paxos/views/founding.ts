@@ -1,14 +1,14 @@
 /** What a founding waits for, and the way on, for operators (PROTOCOL §4.8). Changes nothing. */
-import { CONNECTING } from "../../base/connecting.js";
-import { isCalledWithOtherSecret } from "../membership/hello-timing.js";
-import { fingerprintOf } from "../membership/restored.js";
-import { currentConfiguration } from "../safety/log.js";
-import { hasIdentity } from "../safety/peers.js";
-import { FOUNDING_EPOCH } from "../terms/configuration.js";
-import type { Address } from "../terms/ids.js";
-import type { ReplicaState } from "../terms/state.js";
-import { hasJustStarted, peersNow, refusalOf, remedyText, seemsDown } from "./absence.js";
-import { differencesOf, onlyJoins } from "./explain.js";
+import { CONNECTING } from "../../base/connecting.ts";
+import { isCalledWithOtherSecret } from "../membership/hello-timing.ts";
+import { fingerprintOf } from "../membership/restored.ts";
+import { currentConfiguration } from "../safety/log.ts";
+import { hasIdentity } from "../safety/peers.ts";
+import { FOUNDING_EPOCH } from "../terms/configuration.ts";
+import type { Address } from "../terms/ids.ts";
+import type { ReplicaState } from "../terms/state.ts";
+import { hasJustStarted, peersNow, refusalOf, remedyText, seemsDown } from "./absence.ts";
+import { differencesOf, onlyJoins } from "./explain.ts";
 
 /** For an empty server that only joins: what it does, and the way on. */
 export const AWAITS_DATA = "It waits for a member that has the data.";

@@ -1,11 +1,11 @@
 /** The memory that other servers announce. The protocol makes no use of it. */
-import { buildOfMember } from "../membership/upgrade.js";
-import { currentConfiguration } from "../safety/log.js";
-import { hasIdentity } from "../safety/peers.js";
-import { isHeard } from "../safety/suspicion.js";
-import { isVoter, type RosterEntry } from "../terms/configuration.js";
-import type { Address } from "../terms/ids.js";
-import type { ReplicaState } from "../terms/state.js";
+import { buildOfMember } from "../membership/upgrade.ts";
+import { currentConfiguration } from "../safety/log.ts";
+import { hasIdentity } from "../safety/peers.ts";
+import { isHeard } from "../safety/suspicion.ts";
+import { isVoter, type RosterEntry } from "../terms/configuration.ts";
+import type { Address } from "../terms/ids.ts";
+import type { ReplicaState } from "../terms/state.ts";
 
 export type Memory = { readonly address: Address; readonly bytes: number };
 

@@ -1,10 +1,10 @@
 /** How many disks hold an acknowledged write, and a sentence where that is fewer than an operator would expect. Changes nothing. */
-import { canShrink } from "../../base/shrinking.js";
-import { currentConfiguration } from "../safety/log.js";
-import { hasIdentity, policyOf } from "../safety/peers.js";
-import { isVoter, rosterEntry } from "../terms/configuration.js";
-import type { ReplicaState } from "../terms/state.js";
-import { sentencesOf, troubleOf } from "./absence.js";
+import { canShrink } from "../../base/shrinking.ts";
+import { currentConfiguration } from "../safety/log.ts";
+import { hasIdentity, policyOf } from "../safety/peers.ts";
+import { isVoter, rosterEntry } from "../terms/configuration.ts";
+import type { ReplicaState } from "../terms/state.ts";
+import { sentencesOf, troubleOf } from "./absence.ts";
 
 /** The size of the smallest quorum under this server's policy; 0 without a configuration. */
 export function quorumDisks(state: ReplicaState): number {

@@ -1,11 +1,11 @@
 /** This replica's own place among the members. Changes nothing. */
-import { followedCoordinator } from "../liveness/grant.js";
-import { configurationAt, currentConfiguration } from "../safety/log.js";
-import { hasIdentity } from "../safety/peers.js";
-import { answers, isLive } from "../safety/suspicion.js";
-import { isVoter, rosterEntry } from "../terms/configuration.js";
-import { type Address, type Slot, slotAfter } from "../terms/ids.js";
-import type { ReplicaState } from "../terms/state.js";
+import { followedCoordinator } from "../liveness/grant.ts";
+import { configurationAt, currentConfiguration } from "../safety/log.ts";
+import { hasIdentity } from "../safety/peers.ts";
+import { answers, isLive } from "../safety/suspicion.ts";
+import { isVoter, rosterEntry } from "../terms/configuration.ts";
+import { type Address, type Slot, slotAfter } from "../terms/ids.ts";
+import type { ReplicaState } from "../terms/state.ts";
 
 /** Whether the log up to `slot` has made this disk a member. A state that is older is from before it joined. */
 export function isListedAt(state: ReplicaState, slot: Slot): boolean {

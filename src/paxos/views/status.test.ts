@@ -1,10 +1,10 @@
 import { doesNotMatch, match } from "node:assert/strict";
 import { test } from "node:test";
-import { createReplica, step } from "../replica.js";
-import { applyRecord, emptyDurable } from "../terms/record.js";
-import { loneReplica, tickUntil } from "../testing/lone-replica.js";
-import { DISK1, N1, N2 } from "../testing/two-members.js";
-import { blockedSentence } from "./status.js";
+import { createReplica, step } from "../replica.ts";
+import { applyRecord, emptyDurable } from "../terms/record.ts";
+import { loneReplica, tickUntil } from "../testing/lone-replica.ts";
+import { DISK1, N1, N2 } from "../testing/two-members.ts";
+import { blockedSentence } from "./status.ts";
 
 test("blockedSentence of a joining server asks whether the members run only if they refuse connections", () => {
   const state = createReplica({ ...loneReplica(N1, [N1]).options, join: [N2] });

@@ -1,29 +1,29 @@
 /** A replica's view of itself and of the cluster as a plain value: for people, `status`, and the sentences of errors. Changes nothing. */
 
-import { present } from "../../base/assert.js";
-import { CONNECTING } from "../../base/connecting.js";
-import type { Build } from "../../base/levels.js";
-import { highestKnownDecided } from "../liveness/catch-up.js";
-import { followedCoordinator } from "../liveness/grant.js";
-import { ownPriority, priorityOf } from "../liveness/priority-of.js";
-import { labelOf } from "../membership/labels.js";
-import { risingSentence } from "../membership/rising.js";
-import { newestEntrySlot, settlingSlot, unsettledVoters } from "../membership/settling.js";
-import { isRemoved } from "../membership/strangers.js";
-import { buildOf, buildOfMember } from "../membership/upgrade.js";
-import { hasRoundLeft } from "../safety/candidate.js";
-import { currentConfiguration, hasSkippedSnapshot } from "../safety/log.js";
-import { allPeers, currentLevel, hasIdentity, hasQuorum, isFounded, isListed, peerOf, policyOf, votes } from "../safety/peers.js";
-import { isQuarantined, quarantineText } from "../safety/quarantine.js";
-import { answers, isLive } from "../safety/suspicion.js";
-import { type Ballot, equalBallots } from "../terms/ballot.js";
-import { configurationAfter } from "../terms/batch.js";
-import { type Configuration, type QuorumPolicy, type RosterEntry, rosterEntry } from "../terms/configuration.js";
-import { type Address, type ClusterId, type Micros, type ReplicaId, type Slot, slotAfter } from "../terms/ids.js";
-import { kinshipOf } from "../terms/kinship.js";
-import type { Label } from "../terms/label.js";
-import type { DiskState } from "../terms/message.js";
-import type { Peer, ReplicaState } from "../terms/state.js";
+import { present } from "../../base/assert.ts";
+import { CONNECTING } from "../../base/connecting.ts";
+import type { Build } from "../../base/levels.ts";
+import { highestKnownDecided } from "../liveness/catch-up.ts";
+import { followedCoordinator } from "../liveness/grant.ts";
+import { ownPriority, priorityOf } from "../liveness/priority-of.ts";
+import { labelOf } from "../membership/labels.ts";
+import { risingSentence } from "../membership/rising.ts";
+import { newestEntrySlot, settlingSlot, unsettledVoters } from "../membership/settling.ts";
+import { isRemoved } from "../membership/strangers.ts";
+import { buildOf, buildOfMember } from "../membership/upgrade.ts";
+import { hasRoundLeft } from "../safety/candidate.ts";
+import { currentConfiguration, hasSkippedSnapshot } from "../safety/log.ts";
+import { allPeers, currentLevel, hasIdentity, hasQuorum, isFounded, isListed, peerOf, policyOf, votes } from "../safety/peers.ts";
+import { isQuarantined, quarantineText } from "../safety/quarantine.ts";
+import { answers, isLive } from "../safety/suspicion.ts";
+import { type Ballot, equalBallots } from "../terms/ballot.ts";
+import { configurationAfter } from "../terms/batch.ts";
+import { type Configuration, type QuorumPolicy, type RosterEntry, rosterEntry } from "../terms/configuration.ts";
+import { type Address, type ClusterId, type Micros, type ReplicaId, type Slot, slotAfter } from "../terms/ids.ts";
+import { kinshipOf } from "../terms/kinship.ts";
+import type { Label } from "../terms/label.ts";
+import type { DiskState } from "../terms/message.ts";
+import type { Peer, ReplicaState } from "../terms/state.ts";
 import {
   counts,
   hasAnsweredLately,
@@ -34,8 +34,8 @@ import {
   seemsDown,
   sentencesOf,
   troubleOf,
-} from "./absence.js";
-import { diskOf, disksSentence } from "./disks.js";
+} from "./absence.ts";
+import { diskOf, disksSentence } from "./disks.ts";
 import {
   awaitedForFounding,
   forgedRoundText,
@@ -44,9 +44,9 @@ import {
   removalText,
   SKIPPED_SNAPSHOT,
   turnedAwayText,
-} from "./explain.js";
-import { AWAITS_DATA, claimedText, foundingSentence, IF_NO_DATA } from "./founding.js";
-import { quorumDisks, riskSentence } from "./risk.js";
+} from "./explain.ts";
+import { AWAITS_DATA, claimedText, foundingSentence, IF_NO_DATA } from "./founding.ts";
+import { quorumDisks, riskSentence } from "./risk.ts";
 
 /** A server that this one knows: a member of the roster, or a non-member (`kind` other). An unknown label is empty. */
 export type Member = Label & {

@@ -2,8 +2,8 @@
 import { deepEqual, equal, rejects, throws } from "node:assert/strict";
 import { Readable } from "node:stream";
 import { test } from "node:test";
-import { fc } from "../../base/testing/fast-check.js";
-import { decodeLines, decodeText } from "./decode.js";
+import { fc } from "../../base/testing/fast-check.ts";
+import { decodeLines, decodeText } from "./decode.ts";
 
 const utf16 = (text: string): Buffer => Buffer.from(text, "utf16le");
 const ENCODINGS: ReadonlyArray<(text: string) => Buffer> = [

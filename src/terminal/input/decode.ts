@@ -1,8 +1,8 @@
 /** Reads settings, scripts and documents as text, whole or line by line. Lines may end in LF, CRLF or CR. */
-import { decodeFile, decoderFor, EncodingError } from "../../base/encoding.js";
-import { formatBytes } from "../../base/quantities.js";
-import { badInput, SAVE_AS_UTF8 } from "../errors.js";
-import { strayAt, textOf } from "../output/text.js";
+import { decodeFile, decoderFor, EncodingError } from "../../base/encoding.ts";
+import { formatBytes } from "../../base/quantities.ts";
+import { badInput, SAVE_AS_UTF8 } from "../errors.ts";
+import { strayAt, textOf } from "../output/text.ts";
 
 /** Twice the largest request that a server can be set to take, which leaves room for escapes. */
 export const LINE_BYTES_MAX = 128 * 1024 * 1024;

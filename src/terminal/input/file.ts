@@ -1,7 +1,7 @@
 /** Reads the files that users name. It must never read one without a limit. */
-import { decodeFile } from "../../base/encoding.js";
-import { INPUT_BYTES_MAX, InputTooLarge, readWithin } from "../../base/limited-input.js";
-import { badInput, type CliError, fileFailure } from "../errors.js";
+import { decodeFile } from "../../base/encoding.ts";
+import { INPUT_BYTES_MAX, InputTooLarge, readWithin } from "../../base/limited-input.ts";
+import { badInput, type CliError, fileFailure } from "../errors.ts";
 
 export type InputKind = keyof typeof INPUT_BYTES_MAX;
 

@@ -4,8 +4,8 @@ import * as files from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { InputTooLarge, readWithin } from "../../base/limited-input.js";
-import { gatherWithin } from "./stream.js";
+import { InputTooLarge, readWithin } from "../../base/limited-input.ts";
+import { gatherWithin } from "./stream.ts";
 
 test("a file is read whole up to its limit, also in short reads and without a known size", async (t) => {
   const folder = files.mkdtempSync(join(tmpdir(), "synod-test-"));

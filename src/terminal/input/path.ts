@@ -1,7 +1,7 @@
 /** Reads a path that no shell has expanded, as in a file or after `--flag=`. */
 import { join, resolve } from "node:path";
-import { badArgument } from "../errors.js";
-import { strayAt } from "../output/text.js";
+import { badArgument } from "../errors.ts";
+import { strayAt } from "../output/text.ts";
 
 const { readdirSync, statSync } = process.getBuiltinModule("node:fs");
 

@@ -1,5 +1,5 @@
 /** Reads streams up to a limit, as base/limited-input.ts reads files. */
-import { checkSize } from "../../base/limited-input.js";
+import { checkSize } from "../../base/limited-input.ts";
 
 /** The pieces of `stream`. Throws `InputTooLarge` in place of the one that passes the limit. */
 export async function* piecesWithin(stream: AsyncIterable<Uint8Array>, bytesMax: number): AsyncGenerator<Uint8Array, void> {

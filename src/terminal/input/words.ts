@@ -1,5 +1,5 @@
 /** Splits a line of the prompt or of a transaction into words. A quote counts only at the start of a word, so `{"a":1}` keeps its own. */
-import { quoteEnd } from "../../base/quote-end.js";
+import { quoteEnd } from "../../base/quote-end.ts";
 
 /** What differs between the languages. */
 export type Dialect = {

@@ -4,8 +4,8 @@
  */
 
 import { Composer, type Document, isAlias, isMap, isNode, isScalar, isSeq, Lexer, LineCounter, type Pair, Parser, visit } from "yaml";
-import { formatBytes } from "../../base/quantities.js";
-import { printable } from "../output/text.js";
+import { formatBytes } from "../../base/quantities.ts";
+import { printable } from "../output/text.ts";
 
 /** `isPlain`: written without quotes or a tag, so that YAML would give it a type. */
 export type YamlScalar = { readonly text: string; readonly isPlain: boolean };

@@ -1,9 +1,9 @@
 /** The change of one key as one readable line, for watch, diff and every --dry-run. It must never print a control character of the data. */
 
-import { counted } from "../../base/quantities.js";
-import { note, type Painted, printEach } from "./print.js";
-import { painter } from "./table.js";
-import { printable } from "./text.js";
+import { counted } from "../../base/quantities.ts";
+import { note, type Painted, printEach } from "./print.ts";
+import { painter } from "./table.ts";
+import { printable } from "./text.ts";
 
 /** A key with its old and new value. Undefined means that the key is absent. */
 export type Change = { readonly key: string; readonly before?: string | undefined; readonly after?: string | undefined };

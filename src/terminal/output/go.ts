@@ -1,5 +1,5 @@
 /** etcdctl's formats `json`, `fields` and `table`, byte for byte. It must never round a 64-bit id. */
-import { quote, textOf, viewOf } from "./text.js";
+import { quote, textOf, viewOf } from "./text.ts";
 
 /** The fields whose name in etcd's protocol is not the camelCase name of our tables. */
 const WIRE_NAMES: Readonly<Record<string, string>> = {

@@ -1,5 +1,5 @@
 /** Output that is gathered for one write, in memory that is used again for the next. */
-import { bytesOf } from "./text.js";
+import { bytesOf } from "./text.ts";
 
 const FIRST_BYTES = 256;
 /** Longer text is measured, so that no memory is reserved in vain. */

@@ -1,8 +1,8 @@
 /** Where a command sends a snapshot if its argument is no ordinary file. */
-import { badArgument, fileFailure } from "../errors.js";
-import { warn } from "./print.js";
-import { writeStdout } from "./stdout.js";
-import { isDescriptor } from "./whole-file.js";
+import { badArgument, fileFailure } from "../errors.ts";
+import { warn } from "./print.ts";
+import { writeStdout } from "./stdout.ts";
+import { isDescriptor } from "./whole-file.ts";
 
 const STDOUT = ["-", "/dev/stdout", "/dev/fd/1"];
 

@@ -1,10 +1,10 @@
 /** Writes results to stdout and remarks to stderr. A pipe gets the exact bytes of keys and values; a terminal gets harmless text. */
-import { chain } from "../../base/iterables.js";
-import { goJsonParts } from "./go.js";
-import { Piece } from "./piece.js";
-import { writeStdout } from "./stdout.js";
-import { MARKS } from "./table.js";
-import { bytesOf, harmless, textOf } from "./text.js";
+import { chain } from "../../base/iterables.ts";
+import { goJsonParts } from "./go.ts";
+import { Piece } from "./piece.ts";
+import { writeStdout } from "./stdout.ts";
+import { MARKS } from "./table.ts";
+import { bytesOf, harmless, textOf } from "./text.ts";
 
 /** Output is written once there is this much. */
 const PIECE_BYTES = 64 * 1024;

@@ -1,6 +1,6 @@
 /** The progress of a long job, on stderr. */
-import { formatBytes } from "../../base/quantities.js";
-import { note } from "./print.js";
+import { formatBytes } from "../../base/quantities.ts";
+import { note } from "./print.ts";
 
 /** A job that ends sooner shows nothing. */
 const INTERVAL_MS = 1000;

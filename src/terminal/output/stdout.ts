@@ -1,5 +1,5 @@
 /** Stdout takes every byte, or the command ends with status 6. */
-import { EXIT, fileFailure, reasonOf, renderError } from "../errors.js";
+import { EXIT, fileFailure, reasonOf, renderError } from "../errors.ts";
 
 const { writeFileSync } = process.getBuiltinModule("node:fs");
 

@@ -1,7 +1,7 @@
 /** Columns line up on a terminal, whatever the script. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { renderTextTable } from "./table.js";
+import { renderTextTable } from "./table.ts";
 
 test("wide characters take two columns, combining ones none", async () => {
   const rows = ["東京", "💩", "e\u0301"].map((key) => [key, "v"]);

@@ -1,6 +1,6 @@
 /** Columns of text, and colour where a terminal shows it. It must never cut a value short. */
 
-import { type Environment, variable } from "../flags.js";
+import { type Environment, variable } from "../flags.ts";
 
 /** Text marked for a terminal; plain where colour is off. */
 export type Paint = (text: string, style: "bold" | "green" | "yellow" | "red" | "dim") => string;

@@ -2,9 +2,9 @@
 import { deepEqual, doesNotMatch, equal } from "node:assert/strict";
 import { isUtf8 } from "node:buffer";
 import { test } from "node:test";
-import { fc } from "../../base/testing/fast-check.js";
-import { Piece } from "./piece.js";
-import { bytesOf, harmless, hexOf, printable, printableBytes, quote, textOf, unquote } from "./text.js";
+import { fc } from "../../base/testing/fast-check.ts";
+import { Piece } from "./piece.ts";
+import { bytesOf, harmless, hexOf, printable, printableBytes, quote, textOf, unquote } from "./text.ts";
 
 const characters = fc.string({ unit: "binary" }).map((text) => Buffer.from(text));
 const mixtures = fc.array(fc.oneof(fc.uint8Array(), characters)).map((parts) => Buffer.concat(parts));

@@ -3,8 +3,8 @@ import { deepEqual, equal, rejects } from "node:assert/strict";
 import fs from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { temporaryFolder } from "../../base/testing/temporary-folder.js";
-import { writeThrough, writeWhole, writeWholeSync } from "./whole-file.js";
+import { temporaryFolder } from "../../base/testing/temporary-folder.ts";
+import { writeThrough, writeWhole, writeWholeSync } from "./whole-file.ts";
 
 const FORMS: Record<string, (...args: Parameters<typeof writeWholeSync>) => Promise<boolean>> = {
   writeWhole: (path, text, options) => writeWhole(path, Buffer.from(text), options),

@@ -3,7 +3,7 @@
  * that name. A symbolic link there counts as a file, and is not followed.
  */
 import { basename, dirname } from "node:path";
-import { codeOf } from "../../base/errors.js";
+import { codeOf } from "../../base/errors.ts";
 
 const fs = process.getBuiltinModule("node:fs");
 

@@ -1,20 +1,20 @@
 /** `synod archive changes`. It prints as it reads, so `head` ends it early. */
 
-import { formatDuration } from "../../base/quantities.js";
-import { badArgument, CliError, EXIT } from "../../terminal/errors.js";
-import { type Flags, numberFlag, textFlag } from "../../terminal/flags.js";
-import { note, print } from "../../terminal/output/print.js";
-import { clearProgress } from "../../terminal/output/progress.js";
-import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
-import { newestTimeline, type Timeline } from "./format/catalog.js";
-import { openFor } from "./open.js";
-import { timeFlag } from "./options.js";
-import { completeMsOf, type LastHeaders, readLastHeaders } from "./read/age.js";
-import { type Change, changesOf } from "./read/changes.js";
-import { DOUBT_MS_MAX, describeGap, gapsOf, mayOverlap, type Period, periodOf } from "./read/gaps.js";
-import { isoTime, timelinesNamed } from "./read/point.js";
-import type { ArchiveReader } from "./read/reader.js";
-import { BrokenLog } from "./read/replay.js";
+import { formatDuration } from "../../base/quantities.ts";
+import { badArgument, CliError, EXIT } from "../../terminal/errors.ts";
+import { type Flags, numberFlag, textFlag } from "../../terminal/flags.ts";
+import { note, print } from "../../terminal/output/print.ts";
+import { clearProgress } from "../../terminal/output/progress.ts";
+import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
+import { newestTimeline, type Timeline } from "./format/catalog.ts";
+import { openFor } from "./open.ts";
+import { timeFlag } from "./options.ts";
+import { completeMsOf, type LastHeaders, readLastHeaders } from "./read/age.ts";
+import { type Change, changesOf } from "./read/changes.ts";
+import { DOUBT_MS_MAX, describeGap, gapsOf, mayOverlap, type Period, periodOf } from "./read/gaps.ts";
+import { isoTime, timelinesNamed } from "./read/point.ts";
+import type { ArchiveReader } from "./read/reader.ts";
+import { BrokenLog } from "./read/replay.ts";
 
 export async function runChanges([url = "", prefix = ""]: readonly string[], flags: Flags): Promise<number> {
   const [sinceMs = 0, untilMs = Number.POSITIVE_INFINITY] = [timeFlag(flags, "since"), timeFlag(flags, "until")];

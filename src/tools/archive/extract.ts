@@ -1,18 +1,18 @@
 /** `synod archive extract`. */
 import { resolve } from "node:path";
-import { counted } from "../../base/quantities.js";
-import { CliError, EXIT } from "../../terminal/errors.js";
-import { type Flags, isSet, textFlag } from "../../terminal/flags.js";
-import { pipeFor } from "../../terminal/output/pipe.js";
-import { note, show } from "../../terminal/output/print.js";
-import { clearProgress, progressLine } from "../../terminal/output/progress.js";
-import { interruption } from "../../terminal/signals.js";
-import { UNKNOWN_TTL_SECONDS } from "./format/part.js";
-import { openFor, pointFor } from "./open.js";
-import { checkNewFile, snapshotOf, writeNewFile } from "./read/extract.js";
-import { describePoint, isoTime } from "./read/point.js";
-import { readKeys } from "./read/state.js";
-import { chooseUsers, describeUsers } from "./read/users.js";
+import { counted } from "../../base/quantities.ts";
+import { CliError, EXIT } from "../../terminal/errors.ts";
+import { type Flags, isSet, textFlag } from "../../terminal/flags.ts";
+import { pipeFor } from "../../terminal/output/pipe.ts";
+import { note, show } from "../../terminal/output/print.ts";
+import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
+import { interruption } from "../../terminal/signals.ts";
+import { UNKNOWN_TTL_SECONDS } from "./format/part.ts";
+import { openFor, pointFor } from "./open.ts";
+import { checkNewFile, snapshotOf, writeNewFile } from "./read/extract.ts";
+import { describePoint, isoTime } from "./read/point.ts";
+import { readKeys } from "./read/state.ts";
+import { chooseUsers, describeUsers } from "./read/users.ts";
 
 const NEXT =
   "Give it to `synod restore` or `synod snapshot restore`. For an etcd: `etcdutl snapshot restore --bump-revision 1000000000 --mark-compacted`.";

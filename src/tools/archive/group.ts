@@ -1,5 +1,5 @@
 /** The commands of `synod archive`. Every start of `synod` loads these tables, so they import their code only when they run. */
-import type { Command, Group, Terms } from "../common/frame/command.js";
+import type { Command, Group, Terms } from "../common/frame/command.ts";
 
 const URL_ARG: Terms = { "<url>": "the archive: a directory, or s3://bucket/path" };
 
@@ -34,7 +34,7 @@ const run: Command = {
 resumes after a crash. It exits on what waiting cannot mend, such as a wrong login or another cluster's archive.
 At SIGTERM it writes what is left; status 0 then means that the archive has every write and user from before the signal.`,
   connects: true,
-  run: async ({ args: [url = ""], flags }) => (await import("./run.js")).runArchive(url, flags),
+  run: async ({ args: [url = ""], flags }) => (await import("./run.ts")).runArchive(url, flags),
 };
 
 const FORMATS = ["simple", "json"];
@@ -48,7 +48,7 @@ const READ_COMMANDS: readonly Command[] = [
     formats: FORMATS,
     notes:
       "It needs no key, and goes by names, sizes and manifests: verify reads the objects.\nThe status is 6 if an object is known to be missing or damaged.",
-    run: async ({ args, flags }) => (await import("./list.js")).runList(args, flags),
+    run: async ({ args, flags }) => (await import("./list.ts")).runList(args, flags),
   },
   {
     name: "changes",
@@ -63,7 +63,7 @@ const READ_COMMANDS: readonly Command[] = [
     },
     formats: FORMATS,
     notes: `To go back to just before revision N, give --rev N-1 to extract or revert.\n${TIME_HELP}`,
-    run: async ({ args, flags }) => (await import("./changes.js")).runChanges(args, flags),
+    run: async ({ args, flags }) => (await import("./changes.ts")).runChanges(args, flags),
   },
   {
     name: "verify",
@@ -73,7 +73,7 @@ const READ_COMMANDS: readonly Command[] = [
     formats: FORMATS,
     notes: `It checks every checksum, and that the log has no gap. Unless it lacks the key, it also rebuilds each base from the
 one before plus the log, and compares all keys. The status is 6 if anything is wrong.`,
-    run: async ({ args, flags }) => (await import("./verify.js")).runVerify(args, flags),
+    run: async ({ args, flags }) => (await import("./verify.ts")).runVerify(args, flags),
   },
   {
     name: "extract",
@@ -87,7 +87,7 @@ one before plus the log, and compares all keys. The status is 6 if anything is w
     },
     formats: FORMATS,
     notes: `Without --at or --rev it takes the newest revision. It unpacks a base in TMPDIR, and holds the live keys in memory.\n${TIME_HELP}`,
-    run: async ({ args, flags }) => (await import("./extract.js")).runExtract(args, flags),
+    run: async ({ args, flags }) => (await import("./extract.ts")).runExtract(args, flags),
   },
 ];
 
@@ -118,7 +118,7 @@ const revert: Command = {
   },
   connects: true,
   notes: REVERT_NOTES,
-  run: async ({ args: [url = "", prefix = ""], flags }) => (await import("./revert.js")).runRevert(url, prefix, flags),
+  run: async ({ args: [url = "", prefix = ""], flags }) => (await import("./revert.ts")).runRevert(url, prefix, flags),
 };
 
 export const archive: Group = {

@@ -1,17 +1,17 @@
 /** Opens an archive for a command that reads it, as its flags say. */
 
-import { counted } from "../../base/quantities.js";
-import { pageBytesFor, storeBytesWithin } from "../../core/server/terms/memory.js";
-import { machineMemoryBytes } from "../../grpc/machine-memory.js";
-import { type Flags, textFlag } from "../../terminal/flags.js";
-import { warn } from "../../terminal/output/print.js";
-import { clearProgress, progressLine } from "../../terminal/output/progress.js";
-import { openBucket } from "./bucket/open.js";
-import { decryptWith } from "./format/encryption.js";
-import { pointFlag } from "./options.js";
-import { SKEW_MS_MAX } from "./read/clock.js";
-import { isoTime, NO_HEAD, type Point, resolvePoint } from "./read/point.js";
-import { type ArchiveReader, openArchive } from "./read/reader.js";
+import { counted } from "../../base/quantities.ts";
+import { pageBytesFor, storeBytesWithin } from "../../core/server/terms/memory.ts";
+import { machineMemoryBytes } from "../../grpc/machine-memory.ts";
+import { type Flags, textFlag } from "../../terminal/flags.ts";
+import { warn } from "../../terminal/output/print.ts";
+import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
+import { openBucket } from "./bucket/open.ts";
+import { decryptWith } from "./format/encryption.ts";
+import { pointFlag } from "./options.ts";
+import { SKEW_MS_MAX } from "./read/clock.ts";
+import { isoTime, NO_HEAD, type Point, resolvePoint } from "./read/point.ts";
+import { type ArchiveReader, openArchive } from "./read/reader.ts";
 
 /** Reads --identity. */
 export async function openFor(url: string, flags: Flags): Promise<ArchiveReader> {

@@ -1,8 +1,8 @@
 /** Reads the flags that the commands of `synod archive` share. A wrong value throws a `CliError` with status 128. */
-import { ambiguityNote, parseDuration } from "../../base/quantities.js";
-import { badArgument } from "../../terminal/errors.js";
-import { camelCase, type Flags, numberFlag, textFlag } from "../../terminal/flags.js";
-import { parseTime } from "./times.js";
+import { ambiguityNote, parseDuration } from "../../base/quantities.ts";
+import { badArgument } from "../../terminal/errors.ts";
+import { camelCase, type Flags, numberFlag, textFlag } from "../../terminal/flags.ts";
+import { parseTime } from "./times.ts";
 
 /** Milliseconds since 1970 of the flag `--name`, if it was given. */
 export function timeFlag(flags: Flags, name: string): number | undefined {

@@ -1,7 +1,7 @@
 /** What `synod archive revert` refuses before it reads a key. test/tools/archive has the command on real servers. */
 import { throws } from "node:assert/strict";
 import { test } from "node:test";
-import { checkArguments, checkCluster } from "./revert-checks.js";
+import { checkArguments, checkCluster } from "./revert-checks.ts";
 
 test("it needs a point, and either a prefix or --all", () => {
   checkArguments("app/", { rev: "7" });

@@ -1,13 +1,13 @@
 /** Refuses a revert that is probably not what its user means. Each check throws a `CliError` with status 128. */
 
-import { formatDuration } from "../../base/quantities.js";
-import { badArgument } from "../../terminal/errors.js";
-import { type Flags, isSet } from "../../terminal/flags.js";
-import { namesCluster } from "./format/names.js";
-import { pointFlag } from "./options.js";
-import { doubtMsOf } from "./read/doubt.js";
-import type { Point } from "./read/point.js";
-import type { ArchiveReader } from "./read/reader.js";
+import { formatDuration } from "../../base/quantities.ts";
+import { badArgument } from "../../terminal/errors.ts";
+import { type Flags, isSet } from "../../terminal/flags.ts";
+import { namesCluster } from "./format/names.ts";
+import { pointFlag } from "./options.ts";
+import { doubtMsOf } from "./read/doubt.ts";
+import type { Point } from "./read/point.ts";
+import type { ArchiveReader } from "./read/reader.ts";
 
 type Header = { readonly clusterId: bigint; readonly revision: number };
 

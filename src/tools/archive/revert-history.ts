@@ -1,14 +1,14 @@
 /** Refuses a state that is not of the running cluster's past, and says how far that could be checked. */
 
-import { counted } from "../../base/quantities.js";
-import type { Caller } from "../../client/calls/caller.js";
-import { KV } from "../../client/wire/etcd.js";
-import { badArgument, CliError } from "../../terminal/errors.js";
-import { warn } from "../../terminal/output/print.js";
-import { printable } from "../../terminal/output/text.js";
-import { type Archived, compareHistory } from "./revert/history.js";
-import type { Earlier } from "./revert/plan.js";
-import { newClusterHint } from "./revert-checks.js";
+import { counted } from "../../base/quantities.ts";
+import type { Caller } from "../../client/calls/caller.ts";
+import { KV } from "../../client/wire/etcd.ts";
+import { badArgument, CliError } from "../../terminal/errors.ts";
+import { warn } from "../../terminal/output/print.ts";
+import { printable } from "../../terminal/output/text.ts";
+import { type Archived, compareHistory } from "./revert/history.ts";
+import type { Earlier } from "./revert/plan.ts";
+import { newClusterHint } from "./revert-checks.ts";
 
 /** The end of the archived history that the state belongs to. */
 type Later = { readonly revision: number; readonly read: (revision: number) => Promise<Earlier> };

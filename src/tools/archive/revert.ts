@@ -1,28 +1,28 @@
 /** `synod archive revert`: plans, asks, writes and reports. It must never write before the user or --yes has confirmed. */
 
-import { counted } from "../../base/quantities.js";
-import { Caller } from "../../client/calls/caller.js";
-import { KV } from "../../client/wire/etcd.js";
-import { prefixSpan } from "../../client/wire/keys.js";
-import { EXIT, refusal } from "../../terminal/errors.js";
-import { type Flags, isSet, textFlag } from "../../terminal/flags.js";
-import { print } from "../../terminal/output/print.js";
-import { clearProgress, progressLine } from "../../terminal/output/progress.js";
-import { ifStdoutFails } from "../../terminal/output/stdout.js";
-import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
-import { interruption } from "../../terminal/signals.js";
-import { confirm } from "../common/confirm.js";
-import { clientOptions } from "../common/connect/client-options.js";
-import { Deletions } from "../common/revert/deletions.js";
-import type { WriterOptions } from "../common/revert/writer.js";
-import { CallerPort } from "../common/revert-port.js";
-import { keyLines, SAMPLE_KEYS, stepLines, Tally } from "../common/revert-report.js";
-import { openFor, pointFor } from "./open.js";
-import { describePoint } from "./read/point.js";
-import { readState } from "./read/state.js";
-import { type ArchivePlan, planFromArchive } from "./revert/plan.js";
-import { checkArguments, checkCluster, checkDoubt, isNamed } from "./revert-checks.js";
-import { checkHistory } from "./revert-history.js";
+import { counted } from "../../base/quantities.ts";
+import { Caller } from "../../client/calls/caller.ts";
+import { KV } from "../../client/wire/etcd.ts";
+import { prefixSpan } from "../../client/wire/keys.ts";
+import { EXIT, refusal } from "../../terminal/errors.ts";
+import { type Flags, isSet, textFlag } from "../../terminal/flags.ts";
+import { print } from "../../terminal/output/print.ts";
+import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
+import { ifStdoutFails } from "../../terminal/output/stdout.ts";
+import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
+import { interruption } from "../../terminal/signals.ts";
+import { confirm } from "../common/confirm.ts";
+import { clientOptions } from "../common/connect/client-options.ts";
+import { Deletions } from "../common/revert/deletions.ts";
+import type { WriterOptions } from "../common/revert/writer.ts";
+import { CallerPort } from "../common/revert-port.ts";
+import { keyLines, SAMPLE_KEYS, stepLines, Tally } from "../common/revert-report.ts";
+import { openFor, pointFor } from "./open.ts";
+import { describePoint } from "./read/point.ts";
+import { readState } from "./read/state.ts";
+import { type ArchivePlan, planFromArchive } from "./revert/plan.ts";
+import { checkArguments, checkCluster, checkDoubt, isNamed } from "./revert-checks.ts";
+import { checkHistory } from "./revert-history.ts";
 
 /** Resolves to the exit status. */
 export async function runRevert(url: string, prefix: string, flags: Flags): Promise<number> {

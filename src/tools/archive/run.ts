@@ -1,20 +1,20 @@
 /** `synod archive run`. */
-import { Caller } from "../../client/calls/caller.js";
-import { NodeClock } from "../../main/adapters/node-clock.js";
-import { NodeRandom } from "../../main/adapters/node-random.js";
-import { badArgument, EXIT } from "../../terminal/errors.js";
-import { type Flags, textFlag } from "../../terminal/flags.js";
-import { note } from "../../terminal/output/print.js";
-import { clearProgress, progressLine } from "../../terminal/output/progress.js";
-import { interruption } from "../../terminal/signals.js";
-import { clientOptions } from "../common/connect/client-options.js";
-import { etcdCluster } from "../common/follow/etcd-cluster.js";
-import { serveMetrics } from "../common/follow/metrics.js";
-import { openBucket } from "./bucket/open.js";
-import { encryptTo } from "./format/encryption.js";
-import { durationFlag } from "./options.js";
-import { Archiver } from "./record/archiver.js";
-import { metricsText } from "./record/metrics.js";
+import { Caller } from "../../client/calls/caller.ts";
+import { NodeClock } from "../../main/adapters/node-clock.ts";
+import { NodeRandom } from "../../main/adapters/node-random.ts";
+import { badArgument, EXIT } from "../../terminal/errors.ts";
+import { type Flags, textFlag } from "../../terminal/flags.ts";
+import { note } from "../../terminal/output/print.ts";
+import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
+import { interruption } from "../../terminal/signals.ts";
+import { clientOptions } from "../common/connect/client-options.ts";
+import { etcdCluster } from "../common/follow/etcd-cluster.ts";
+import { serveMetrics } from "../common/follow/metrics.ts";
+import { openBucket } from "./bucket/open.ts";
+import { encryptTo } from "./format/encryption.ts";
+import { durationFlag } from "./options.ts";
+import { Archiver } from "./record/archiver.ts";
+import { metricsText } from "./record/metrics.ts";
 
 const DAY_MS = 86_400_000;
 /** After a signal, requests to S3 are ended at this time. Kubernetes kills a process after 30 s. */

@@ -1,9 +1,9 @@
 /** Tables of times and durations as people type them, read in a zone with daylight saving. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CliError } from "../../terminal/errors.js";
-import { durationFlag, pointFlag } from "./options.js";
-import { formatTime, parseTime } from "./times.js";
+import { CliError } from "../../terminal/errors.ts";
+import { durationFlag, pointFlag } from "./options.ts";
+import { formatTime, parseTime } from "./times.ts";
 
 process.env["TZ"] = "Europe/Berlin";
 const NOW_MS = Date.parse("2026-12-26T23:30:00Z"); // Sunday the 27th, 00:30, in Berlin

@@ -1,6 +1,6 @@
 /** Reads times as people type them and as logs print them. It must never guess, as `Date.parse` does: a text with two meanings is refused. */
-import { ambiguityNote, parseDuration } from "../../base/quantities.js";
-import { badArgument } from "../../terminal/errors.js";
+import { ambiguityNote, parseDuration } from "../../base/quantities.ts";
+import { badArgument } from "../../terminal/errors.ts";
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;

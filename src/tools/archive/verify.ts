@@ -1,16 +1,16 @@
 /** `synod archive verify`. */
 
-import { counted, formatBytes } from "../../base/quantities.js";
-import { CliError, EXIT } from "../../terminal/errors.js";
-import { type Flags, textFlag } from "../../terminal/flags.js";
-import { show } from "../../terminal/output/print.js";
-import { clearProgress } from "../../terminal/output/progress.js";
-import { openFor, warnOfStrays } from "./open.js";
-import { readLastHeaders } from "./read/age.js";
-import { describeGap, gapsOf } from "./read/gaps.js";
-import { timelinesNamed } from "./read/point.js";
-import { Damage } from "./read/reader.js";
-import { hasExpiredSince, verifyArchive } from "./read/verify.js";
+import { counted, formatBytes } from "../../base/quantities.ts";
+import { CliError, EXIT } from "../../terminal/errors.ts";
+import { type Flags, textFlag } from "../../terminal/flags.ts";
+import { show } from "../../terminal/output/print.ts";
+import { clearProgress } from "../../terminal/output/progress.ts";
+import { openFor, warnOfStrays } from "./open.ts";
+import { readLastHeaders } from "./read/age.ts";
+import { describeGap, gapsOf } from "./read/gaps.ts";
+import { timelinesNamed } from "./read/point.ts";
+import { Damage } from "./read/reader.ts";
+import { hasExpiredSince, verifyArchive } from "./read/verify.ts";
 
 const ATTEMPTS_MAX = 3;
 

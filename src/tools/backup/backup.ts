@@ -1,16 +1,16 @@
 /** `synod backup`: saves a running store to a file, or verifies such a file. */
 import { resolve } from "node:path";
-import { counted } from "../../base/quantities.js";
-import { badArgument, EXIT } from "../../terminal/errors.js";
-import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.js";
-import { type Pipe, pipeFor } from "../../terminal/output/pipe.js";
-import { progressLine } from "../../terminal/output/progress.js";
-import { interruption } from "../../terminal/signals.js";
-import { AdminClient } from "../common/admin-client.js";
-import { operatorOptions } from "../common/connect/client-options.js";
-import { inputPath, reading, told, warn } from "../common/file-work.js";
-import { describeBackup } from "./facts.js";
-import { Series } from "./series.js";
+import { counted } from "../../base/quantities.ts";
+import { badArgument, EXIT } from "../../terminal/errors.ts";
+import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.ts";
+import { type Pipe, pipeFor } from "../../terminal/output/pipe.ts";
+import { progressLine } from "../../terminal/output/progress.ts";
+import { interruption } from "../../terminal/signals.ts";
+import { AdminClient } from "../common/admin-client.ts";
+import { operatorOptions } from "../common/connect/client-options.ts";
+import { inputPath, reading, told, warn } from "../common/file-work.ts";
+import { describeBackup } from "./facts.ts";
+import { Series } from "./series.ts";
 
 /** Scripts look for the word "verified", so only one of these has it. */
 const CHECKED = {
@@ -58,7 +58,7 @@ function keptOf(directory: string, flags: Flags): { readonly count: number; read
 }
 
 async function verify(path: string): Promise<void> {
-  const { inspectBackup } = await import("../../main/files/last-resort.js");
+  const { inspectBackup } = await import("../../main/files/last-resort.ts");
   const facts = await told(inspectBackup(path, reading()));
   process.stdout.write(describeBackup(path, facts));
   warn(facts.warnings);
@@ -79,7 +79,7 @@ async function saveToSeries(client: AdminClient, series: Series, keep: number): 
 }
 
 async function saveToFile(client: AdminClient, path: string): Promise<void> {
-  const { saveBackup } = await import("../../main/files/save-backup.js");
+  const { saveBackup } = await import("../../main/files/save-backup.ts");
   const signal = interruption();
   const watching = { catchSignals: () => signal, onWritten: progressLine("Saving"), onRead: progressLine("Verifying") };
   const { held, bytes, depth, warnings } = await told(saveBackup(path, client.backup({ signal }), watching));
@@ -89,7 +89,7 @@ async function saveToFile(client: AdminClient, path: string): Promise<void> {
 }
 
 async function saveToPipe(client: AdminClient, pipe: Pipe): Promise<void> {
-  const { saveBackup } = await import("../../main/files/save-backup.js");
+  const { saveBackup } = await import("../../main/files/save-backup.ts");
   const onWritten = progressLine("Saving");
   let written = 0;
   const write = (piece: Uint8Array): Promise<void> => {

@@ -1,6 +1,6 @@
 /** What `synod backup --verify` and `synod restore` say about a backup. */
-import { counted } from "../../base/quantities.js";
-import type { BackupFacts } from "../../main/files/last-resort.js";
+import { counted } from "../../base/quantities.ts";
+import type { BackupFacts } from "../../main/files/last-resort.ts";
 
 export function describeBackup(path: string, facts: BackupFacts): string {
   const { kind, slot, revision, keys, pairBytes, historyBytes, sessions, leases, users, bytes, stateHash, members } = facts;

@@ -1,10 +1,10 @@
 /** What `synod restore` and `synod snapshot restore` share: each member restores the same file, and they bootstrap a cluster together. */
-import { counted } from "../../base/quantities.js";
-import type { restoreAsFounder } from "../../main/files/last-resort.js";
-import { type Flags, isSet } from "../../terminal/flags.js";
-import { progressLine } from "../../terminal/output/progress.js";
-import { interruption } from "../../terminal/signals.js";
-import { inputPath, reading, told } from "../common/file-work.js";
+import { counted } from "../../base/quantities.ts";
+import type { restoreAsFounder } from "../../main/files/last-resort.ts";
+import { type Flags, isSet } from "../../terminal/flags.ts";
+import { progressLine } from "../../terminal/output/progress.ts";
+import { interruption } from "../../terminal/signals.ts";
+import { inputPath, reading, told } from "../common/file-work.ts";
 
 type Options = Omit<Parameters<typeof restoreAsFounder>[0], "path" | "skipHashCheck"> & {
   /** The sentence that tells the operator what to do next. */
@@ -14,7 +14,7 @@ type Options = Omit<Parameters<typeof restoreAsFounder>[0], "path" | "skipHashCh
 /** Makes one member's data directory from `file`, and reports it. Resolves to the warnings, which the caller prints. */
 export async function restoreAndReport(file: string, flags: Flags, { next, ...options }: Options): Promise<readonly (string | null)[]> {
   const path = inputPath(file);
-  const { restoreAsFounder } = await import("../../main/files/last-resort.js");
+  const { restoreAsFounder } = await import("../../main/files/last-resort.ts");
   const { onUnpacked, onProgress } = reading();
   const { store, fingerprint, outlook, warnings } = await told(
     restoreAsFounder(

@@ -1,12 +1,12 @@
 /** The server that `synod restore` makes a directory for, and the members of its new cluster. */
-import { REPLICAS_MAX } from "../../core/server/terms/config.js";
-import { readVersion } from "../../main/package.js";
-import { resolveServerConfig } from "../../main/settings/server-config.js";
-import { readSources } from "../../main/settings/sources/read-sources.js";
-import type { RosterEntry } from "../../paxos/terms/configuration.js";
-import { badArgument } from "../../terminal/errors.js";
-import { type Flags, textFlag } from "../../terminal/flags.js";
-import { paxosAddress, target } from "../recover.js";
+import { REPLICAS_MAX } from "../../core/server/terms/config.ts";
+import { readVersion } from "../../main/package.ts";
+import { resolveServerConfig } from "../../main/settings/server-config.ts";
+import { readSources } from "../../main/settings/sources/read-sources.ts";
+import type { RosterEntry } from "../../paxos/terms/configuration.ts";
+import { badArgument } from "../../terminal/errors.ts";
+import { type Flags, textFlag } from "../../terminal/flags.ts";
+import { paxosAddress, target } from "../recover.ts";
 
 export type Member = {
   readonly to: string;
@@ -33,7 +33,7 @@ export async function memberOf(flags: Flags): Promise<Member | undefined> {
     throw badArgument("the file of --config names the directory and the address", "leaving out --to and --address");
   }
   // Without this shell's variables, which would override the file, and which the server may not have.
-  const { YAML_READERS } = await import("../../main/settings/sources/yaml.js");
+  const { YAML_READERS } = await import("../../main/settings/sources/yaml.ts");
   const sources = { ...readSources(undefined, { config }, {}, YAML_READERS), version: readVersion(), workingDir: process.cwd() };
   const { dataDir: to, paxosAddress: address, replicas, join } = resolveServerConfig(sources).config;
   const listedBy = listed !== undefined ? "--replica" : join.length > 0 ? "join" : "replica";

@@ -1,16 +1,16 @@
 /** `synod restore`: makes the data directory of one server of a new cluster from a backup. */
-import { clientAddressBeside } from "../../api/operator/join-command.js";
-import { quoteText } from "../../main/settings/sources/text-format.js";
-import { asTyped } from "../../terminal/as-typed.js";
-import { EXIT } from "../../terminal/errors.js";
-import { type Flags, isSet } from "../../terminal/flags.js";
-import { progressLine } from "../../terminal/output/progress.js";
-import { interruption } from "../../terminal/signals.js";
-import { inputPath, reading, told, warn } from "../common/file-work.js";
-import { bumpOf, target } from "../recover.js";
-import { describeBackup } from "./facts.js";
-import { restoreAndReport } from "./founder.js";
-import { checkMembers, type Member, memberOf } from "./member.js";
+import { clientAddressBeside } from "../../api/operator/join-command.ts";
+import { quoteText } from "../../main/settings/sources/text-format.ts";
+import { asTyped } from "../../terminal/as-typed.ts";
+import { EXIT } from "../../terminal/errors.ts";
+import { type Flags, isSet } from "../../terminal/flags.ts";
+import { progressLine } from "../../terminal/output/progress.ts";
+import { interruption } from "../../terminal/signals.ts";
+import { inputPath, reading, told, warn } from "../common/file-work.ts";
+import { bumpOf, target } from "../recover.ts";
+import { describeBackup } from "./facts.ts";
+import { restoreAndReport } from "./founder.ts";
+import { checkMembers, type Member, memberOf } from "./member.ts";
 
 /** Resolves to the exit status. */
 export async function runRestore(file: string, flags: Flags): Promise<number> {
@@ -43,7 +43,7 @@ async function restoreMember(file: string, flags: Flags, member: Member): Promis
 async function restoreFirstServer(file: string, flags: Flags): Promise<void> {
   const { to, address, bump } = target(flags);
   const path = inputPath(file);
-  const { restore } = await import("../../main/files/last-resort.js");
+  const { restore } = await import("../../main/files/last-resort.ts");
   const skipHashCheck = isSet(flags, "skipHashCheck");
   const made = await told(
     restore(path, to, address, { ...reading(), bump, skipHashCheck, onWritten: progressLine("Writing"), catchSignals: interruption }),

@@ -4,7 +4,7 @@
  */
 import { lstatSync, readdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { fileFailure } from "../../terminal/errors.js";
+import { fileFailure } from "../../terminal/errors.ts";
 
 /** What follows the series' name: in a backup, and in the draft that a killed or failed run leaves. */
 const BACKUP = /^-\d{8}T\d{6}Z\.backup$/;
@@ -68,7 +68,7 @@ export class Series {
 
 /** None if the file cannot be read as a backup. */
 async function disksOf(path: string): Promise<readonly string[]> {
-  const { readRoster } = await import("../../main/files/save-backup.js");
+  const { readRoster } = await import("../../main/files/save-backup.ts");
   const roster = await readRoster(path).catch(() => []);
   return roster.flatMap(({ diskId }) => diskId ?? []);
 }

@@ -1,15 +1,15 @@
 /** `bench` and etcdctl's `check perf`. They remove their keys, also after Ctrl-C, and must never touch a key that was there before. */
-import { messageOf } from "../../client/checks.js";
-import { KV } from "../../client/wire/etcd.js";
-import { badArgument, badInput, EXIT } from "../../terminal/errors.js";
-import { isSet, numberFlag, oneOf, parseTimeout, textFlag } from "../../terminal/flags.js";
-import { note, print } from "../../terminal/output/print.js";
-import { interruption } from "../../terminal/signals.js";
-import { defragment } from "../alarm-defrag.js";
-import type { Group } from "../common/frame/command.js";
-import { type Job, storeCommand } from "../common/job.js";
-import { missing } from "../endpoint.js";
-import { histogram, type Measured, measure, percentile } from "./load.js";
+import { messageOf } from "../../client/checks.ts";
+import { KV } from "../../client/wire/etcd.ts";
+import { badArgument, badInput, EXIT } from "../../terminal/errors.ts";
+import { isSet, numberFlag, oneOf, parseTimeout, textFlag } from "../../terminal/flags.ts";
+import { note, print } from "../../terminal/output/print.ts";
+import { interruption } from "../../terminal/signals.ts";
+import { defragment } from "../alarm-defrag.ts";
+import type { Group } from "../common/frame/command.ts";
+import { type Job, storeCommand } from "../common/job.ts";
+import { missing } from "../endpoint.ts";
+import { histogram, type Measured, measure, percentile } from "./load.ts";
 
 const BENCH = { total: 10_000, clients: 64, size: 256 };
 /** The loads and limits of etcdctl's check. */

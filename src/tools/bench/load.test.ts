@@ -1,8 +1,8 @@
 /** The figures of `bench` and the verdicts of `check perf`, from known latencies. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { verdicts } from "./bench.js";
-import { histogram, measure, percentile } from "./load.js";
+import { verdicts } from "./bench.ts";
+import { histogram, measure, percentile } from "./load.ts";
 
 test("percentiles and histogram", () => {
   const sorted = Float64Array.of(1, 1.9, 4);

@@ -1,5 +1,5 @@
 /** Sends many requests at a time and measures them, for `bench` and `check perf`. It must never count a failed request as done. */
-import { keepAlive, NEVER, waitFor } from "../../client/waiting.js";
+import { keepAlive, NEVER, waitFor } from "../../client/waiting.ts";
 
 const LIVE_LINE_MS = 200;
 const CLEAR_LINE = "\r\u001b[K";

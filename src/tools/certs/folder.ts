@@ -6,12 +6,12 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject, X509Certificate } from "node:crypto";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { zeroBytesNote } from "../../base/encoding.js";
-import { type Authority, canSign, namesIn, type Subject, sign } from "../../main/tls/x509.js";
-import { badInput, CliError, EXIT, reasonOf, refusal } from "../../terminal/errors.js";
-import { readKeyText } from "../../terminal/input/file.js";
-import { writeWholeSync } from "../../terminal/output/whole-file.js";
-import { makeDirectories } from "../up/directories.js";
+import { zeroBytesNote } from "../../base/encoding.ts";
+import { type Authority, canSign, namesIn, type Subject, sign } from "../../main/tls/x509.ts";
+import { badInput, CliError, EXIT, reasonOf, refusal } from "../../terminal/errors.ts";
+import { readKeyText } from "../../terminal/input/file.ts";
+import { writeWholeSync } from "../../terminal/output/whole-file.ts";
+import { makeDirectories } from "../up/directories.ts";
 
 /** A certificate that was issued. */
 export type Issued = { readonly stem: string; readonly subject: Subject; readonly isRenewed: boolean; readonly notAfter: Date };

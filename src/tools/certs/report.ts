@@ -1,12 +1,12 @@
 /** What `synod certs` prints: the files, and commands to paste. It must never print a key or a password. */
 
-import { isLoopback, joinAddress } from "../../base/address.js";
-import { asTyped, shellWord } from "../../terminal/as-typed.js";
-import { renderTable } from "../../terminal/output/table.js";
-import { harmless, printable } from "../../terminal/output/text.js";
-import { DEFAULT_DATA_DIR } from "../common/connect/local-cluster.js";
-import { isClusterOfUp } from "../up/state.js";
-import type { Folder, Issued } from "./folder.js";
+import { isLoopback, joinAddress } from "../../base/address.ts";
+import { asTyped, shellWord } from "../../terminal/as-typed.ts";
+import { renderTable } from "../../terminal/output/table.ts";
+import { harmless, printable } from "../../terminal/output/text.ts";
+import { DEFAULT_DATA_DIR } from "../common/connect/local-cluster.ts";
+import { isClusterOfUp } from "../up/state.ts";
+import type { Folder, Issued } from "./folder.ts";
 
 /** Signs servers and nothing else, so that no client can pass as a server. */
 export const SERVER_CA = "ca";

@@ -9,17 +9,17 @@ import {
   type MessageShape,
   toBinary,
 } from "@bufbuild/protobuf";
-import { Admin, type BackupPart, type StatusResponse, type TargetSchema } from "../../api/gen/admin_pb.js";
-import type { RequestOptions } from "../../client/api.js";
-import { hasServerCode, isHandshakeRefused } from "../../client/calls/call-error.js";
-import { Caller } from "../../client/calls/caller.js";
-import { streamFromAny } from "../../client/calls/read-stream.js";
-import type { CallerOptions } from "../../client/calls/settings.js";
-import { checkWhole } from "../../client/checks.js";
-import { StoreError } from "../../client/error.js";
-import type { Method } from "../../client/wire/protobuf.js";
-import { pathOf } from "../../grpc/terms/path.js";
-import type { OperatorSecret } from "../../main/settings/operator-secret.js";
+import { Admin, type BackupPart, type StatusResponse, type TargetSchema } from "../../api/gen/admin_pb.ts";
+import type { RequestOptions } from "../../client/api.ts";
+import { hasServerCode, isHandshakeRefused } from "../../client/calls/call-error.ts";
+import { Caller } from "../../client/calls/caller.ts";
+import { streamFromAny } from "../../client/calls/read-stream.ts";
+import type { CallerOptions } from "../../client/calls/settings.ts";
+import { checkWhole } from "../../client/checks.ts";
+import { StoreError } from "../../client/error.ts";
+import type { Method } from "../../client/wire/protobuf.ts";
+import { pathOf } from "../../grpc/terms/path.ts";
+import type { OperatorSecret } from "../../main/settings/operator-secret.ts";
 
 /** The servers of one cluster, and how to reach them. */
 export type AdminOptions = CallerOptions & {

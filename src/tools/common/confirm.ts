@@ -1,7 +1,7 @@
 /** Asks the user before a step that is hard to undo. */
 import { createInterface } from "node:readline/promises";
-import { CliError, EXIT, refusal } from "../../terminal/errors.js";
-import { type Flags, isSet } from "../../terminal/flags.js";
+import { CliError, EXIT, refusal } from "../../terminal/errors.ts";
+import { type Flags, isSet } from "../../terminal/flags.ts";
 
 /** The question is `Type "WORD" to PURPOSE`. `otherwise` is the error for any other answer. */
 type Question = { readonly word: string; readonly purpose: string; readonly otherwise: string };

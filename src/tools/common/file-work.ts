@@ -2,10 +2,10 @@
 
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { shellWord } from "../../base/shell-word.js";
-import { badArgument, CliError, EXIT, refusal } from "../../terminal/errors.js";
-import { clearProgress, progressLine } from "../../terminal/output/progress.js";
-import { storageError } from "./storage-error.js";
+import { shellWord } from "../../base/shell-word.ts";
+import { badArgument, CliError, EXIT, refusal } from "../../terminal/errors.ts";
+import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
+import { storageError } from "./storage-error.ts";
 
 const STDIN = ["-", "/dev/stdin", "/dev/fd/0"];
 

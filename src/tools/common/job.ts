@@ -1,15 +1,15 @@
 /** One run of a command that uses a store: its input, its client and its output. It must never end without giving its leases back. */
-import type { ClientEvent } from "../../client/api.js";
-import { Caller } from "../../client/calls/caller.js";
-import { StoreClient } from "../../client/client.js";
-import { StoreError } from "../../client/error.js";
-import { NEVER } from "../../client/waiting.js";
-import { EXIT } from "../../terminal/errors.js";
-import { type Flags, parseSwitch, textFlag, variable } from "../../terminal/flags.js";
-import { noteInBackground, type Result, show } from "../../terminal/output/print.js";
-import { outageText, requestExitCode } from "./connect/failures.js";
-import type { ConnectionOptions } from "./connect/options.js";
-import type { Command, Input, Invocation } from "./frame/command.js";
+import type { ClientEvent } from "../../client/api.ts";
+import { Caller } from "../../client/calls/caller.ts";
+import { StoreClient } from "../../client/client.ts";
+import { StoreError } from "../../client/error.ts";
+import { NEVER } from "../../client/waiting.ts";
+import { EXIT } from "../../terminal/errors.ts";
+import { type Flags, parseSwitch, textFlag, variable } from "../../terminal/flags.ts";
+import { noteInBackground, type Result, show } from "../../terminal/output/print.ts";
+import { outageText, requestExitCode } from "./connect/failures.ts";
+import type { ConnectionOptions } from "./connect/options.ts";
+import type { Command, Input, Invocation } from "./frame/command.ts";
 
 /** The tools of a running command. Nothing is dialled before the first request. */
 export type Job = Input & {

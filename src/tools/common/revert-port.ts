@@ -1,13 +1,13 @@
 /** The store of a command, as revert/ needs it. */
-import type { Caller } from "../../client/calls/caller.js";
-import { hasCode, isPassing } from "../../client/checks.js";
-import { type Page, readPages } from "../../client/store/reads.js";
-import { insist, keepAlive, within } from "../../client/waiting.js";
-import { hasSoundWatches } from "../../client/watch/watch-stream.js";
-import { Watches } from "../../client/watch/watches.js";
-import { notWrittenAfter, writtenAt } from "../../client/wire/compares.js";
-import { EVENT_TYPE, KV, Maintenance, NO_PUTS } from "../../client/wire/etcd.js";
-import type { Heard, RangeOptions, Refusal, Span, Stop, StorePort, Txn, TxnAnswer, WatchRequest } from "./revert/port.js";
+import type { Caller } from "../../client/calls/caller.ts";
+import { hasCode, isPassing } from "../../client/checks.ts";
+import { type Page, readPages } from "../../client/store/reads.ts";
+import { insist, keepAlive, within } from "../../client/waiting.ts";
+import { hasSoundWatches } from "../../client/watch/watch-stream.ts";
+import { Watches } from "../../client/watch/watches.ts";
+import { notWrittenAfter, writtenAt } from "../../client/wire/compares.ts";
+import { EVENT_TYPE, KV, Maintenance, NO_PUTS } from "../../client/wire/etcd.ts";
+import type { Heard, RangeOptions, Refusal, Span, Stop, StorePort, Txn, TxnAnswer, WatchRequest } from "./revert/port.ts";
 
 /** A transaction is repeated for this long while the servers are away: enough for an election or a restart. */
 const RETRY_MS_MAX = 30_000;

@@ -1,12 +1,12 @@
 /** What `revert` and `archive revert` show of a plan, and of its writing. */
-import { counted } from "../../base/quantities.js";
-import { CliError, EXIT, refusal } from "../../terminal/errors.js";
-import { clearProgress, progressLine } from "../../terminal/output/progress.js";
-import { printable, textOf } from "../../terminal/output/text.js";
-import { WatchLost } from "./revert/deletions.js";
-import type { Step } from "./revert/plan.js";
-import type { StorePort } from "./revert/port.js";
-import { type Outcome, RevertWriter, type WriterOptions } from "./revert/writer.js";
+import { counted } from "../../base/quantities.ts";
+import { CliError, EXIT, refusal } from "../../terminal/errors.ts";
+import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
+import { printable, textOf } from "../../terminal/output/text.ts";
+import { WatchLost } from "./revert/deletions.ts";
+import type { Step } from "./revert/plan.ts";
+import type { StorePort } from "./revert/port.ts";
+import { type Outcome, RevertWriter, type WriterOptions } from "./revert/writer.ts";
 
 /** The keys that a summary shows of each kind. */
 export const SAMPLE_KEYS = 5;

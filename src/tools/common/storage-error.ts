@@ -1,8 +1,8 @@
 /** Words a storage failure for the user. It must never load the storage, so it recognises the error by its name. */
 
-import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.js";
-import type { StorageFailure } from "../../core/storage/storage-failure.js";
-import { CliError } from "../../terminal/errors.js";
+import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.ts";
+import type { StorageFailure } from "../../core/storage/storage-failure.ts";
+import { CliError } from "../../terminal/errors.ts";
 
 /** A data directory or backup that cannot be used; undefined for any other error. */
 export function storageError(error: unknown, remedyByKind: Readonly<Record<string, string>> = {}): CliError | undefined {

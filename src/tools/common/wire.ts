@@ -10,8 +10,8 @@ import {
   RangeResponse,
   ResponseOp,
   TxnResponse,
-} from "../../client/wire/etcd.js";
-import { type Decoded, type Message, message, method } from "../../client/wire/protobuf.js";
+} from "../../client/wire/etcd.ts";
+import { type Decoded, type Message, message, method } from "../../client/wire/protobuf.ts";
 
 /** The names of `Permission.permType`, in the order of their numbers. */
 export const PERMISSION_TYPES = ["read", "write", "readwrite"];

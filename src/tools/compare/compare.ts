@@ -1,15 +1,15 @@
 /** `compare`: whether two stores hold the same. It reads page by page, so the size of a store does not matter. It must never write to one. */
 
-import { counted } from "../../base/quantities.js";
-import { badArgument, EXIT } from "../../terminal/errors.js";
-import { isSet, textFlag } from "../../terminal/flags.js";
-import { note, print } from "../../terminal/output/print.js";
-import { printable, textOf } from "../../terminal/output/text.js";
-import { interruption } from "../../terminal/signals.js";
-import { DESTINATION_FLAGS, destinationOf } from "../common/connect/destination.js";
-import { type Job, storeCommand } from "../common/job.js";
-import { contrast, differenceOf, paired } from "./differences.js";
-import { type Inventory, loadInventory, revisionOf, saveInventory, takeInventory } from "./inventory.js";
+import { counted } from "../../base/quantities.ts";
+import { badArgument, EXIT } from "../../terminal/errors.ts";
+import { isSet, textFlag } from "../../terminal/flags.ts";
+import { note, print } from "../../terminal/output/print.ts";
+import { printable, textOf } from "../../terminal/output/text.ts";
+import { interruption } from "../../terminal/signals.ts";
+import { DESTINATION_FLAGS, destinationOf } from "../common/connect/destination.ts";
+import { type Job, storeCommand } from "../common/job.ts";
+import { contrast, differenceOf, paired } from "./differences.ts";
+import { type Inventory, loadInventory, revisionOf, saveInventory, takeInventory } from "./inventory.ts";
 
 const DIFFERENCES_SHOWN = 100;
 

@@ -1,5 +1,5 @@
 /** Finds and words the differences between the keys of two stores. */
-import type { Item } from "./inventory.js";
+import type { Item } from "./inventory.ts";
 
 const FIELDS = { createRevision: "create revision", modRevision: "mod revision", version: "version", lease: "lease" } as const;
 

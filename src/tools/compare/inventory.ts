@@ -1,13 +1,13 @@
 /** What `compare` knows of a store: read from the store itself, or from a file that was saved earlier. It must never hold a value. */
-import type { Caller } from "../../client/calls/caller.js";
-import { readPages } from "../../client/store/reads.js";
-import { type KeyValue, KV, Lease } from "../../client/wire/etcd.js";
-import { idOf, prefixSpan } from "../../client/wire/keys.js";
-import { badInput, fileFailure } from "../../terminal/errors.js";
-import { decodeLines } from "../../terminal/input/decode.js";
-import { bytesOf } from "../../terminal/output/text.js";
-import { writeWhole } from "../../terminal/output/whole-file.js";
-import { inGroups } from "../common/in-groups.js";
+import type { Caller } from "../../client/calls/caller.ts";
+import { readPages } from "../../client/store/reads.ts";
+import { type KeyValue, KV, Lease } from "../../client/wire/etcd.ts";
+import { idOf, prefixSpan } from "../../client/wire/keys.ts";
+import { badInput, fileFailure } from "../../terminal/errors.ts";
+import { decodeLines } from "../../terminal/input/decode.ts";
+import { bytesOf } from "../../terminal/output/text.ts";
+import { writeWhole } from "../../terminal/output/whole-file.ts";
+import { inGroups } from "../common/in-groups.ts";
 
 /** One key. `key` is its `idOf`, `value` a SHA-256 hash, `lease` an id in hex. */
 export type Item = {

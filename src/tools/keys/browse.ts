@@ -1,18 +1,18 @@
 /** `ls` and `tree`: keys as folders, split at slashes. Each listing must show one revision. */
 
-import { hasPrefix } from "../../base/compare-bytes.js";
-import { counted } from "../../base/quantities.js";
-import type { Caller } from "../../client/calls/caller.js";
-import { readPages } from "../../client/store/reads.js";
-import { type KeyValue, KV } from "../../client/wire/etcd.js";
-import { FIRST_KEY, prefixSpan } from "../../client/wire/keys.js";
-import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.js";
-import { note, print, printWith } from "../../terminal/output/print.js";
-import { renderTextTable } from "../../terminal/output/table.js";
-import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
-import { storeCommand } from "../common/job.js";
-import { KeyTree } from "./key-tree.js";
-import { partsOf, type Spans, withinRights } from "./readable.js";
+import { hasPrefix } from "../../base/compare-bytes.ts";
+import { counted } from "../../base/quantities.ts";
+import type { Caller } from "../../client/calls/caller.ts";
+import { readPages } from "../../client/store/reads.ts";
+import { type KeyValue, KV } from "../../client/wire/etcd.ts";
+import { FIRST_KEY, prefixSpan } from "../../client/wire/keys.ts";
+import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.ts";
+import { note, print, printWith } from "../../terminal/output/print.ts";
+import { renderTextTable } from "../../terminal/output/table.ts";
+import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
+import { storeCommand } from "../common/job.ts";
+import { KeyTree } from "./key-tree.ts";
+import { partsOf, type Spans, withinRights } from "./readable.ts";
 
 /** The two calls that skip a folder take about as long as reading this many keys. */
 const SKIP_KEYS = 2000;

@@ -1,13 +1,13 @@
 /** Reads many keys, compares them with the values that they should have, and writes the difference. It must never write an unchanged key. */
 
-import type { Caller } from "../../client/calls/caller.js";
-import { type Page, pagesOf, readPages } from "../../client/store/reads.js";
-import type { KeyValue, RequestOp } from "../../client/wire/etcd.js";
-import type { Span } from "../../client/wire/keys.js";
-import type { Change } from "../../terminal/output/change.js";
-import { bytesOf, textOf } from "../../terminal/output/text.js";
-import { differencesOf } from "../common/revert/differences.js";
-import type { Step } from "../common/revert/plan.js";
+import type { Caller } from "../../client/calls/caller.ts";
+import { type Page, pagesOf, readPages } from "../../client/store/reads.ts";
+import type { KeyValue, RequestOp } from "../../client/wire/etcd.ts";
+import type { Span } from "../../client/wire/keys.ts";
+import type { Change } from "../../terminal/output/change.ts";
+import { bytesOf, textOf } from "../../terminal/output/text.ts";
+import { differencesOf } from "../common/revert/differences.ts";
+import type { Step } from "../common/revert/plan.ts";
 
 /** Stored pairs by the text of their keys. */
 export type Pairs = ReadonlyMap<string, KeyValue>;

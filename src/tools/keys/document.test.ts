@@ -3,9 +3,9 @@ import { deepEqual, equal, rejects } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { stringify } from "yaml";
-import { fc } from "../../base/testing/fast-check.js";
-import { textOf } from "../../terminal/output/text.js";
-import { documentLine, readDocument } from "./document.js";
+import { fc } from "../../base/testing/fast-check.ts";
+import { textOf } from "../../terminal/output/text.ts";
+import { documentLine, readDocument } from "./document.ts";
 
 async function read(file: string | Uint8Array) {
   const values = await readDocument(Buffer.from(file), "");

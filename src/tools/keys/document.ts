@@ -2,15 +2,15 @@
  * Keys and values as a file, in JSON or YAML. Keys are relative to a prefix. Either nested maps are folders, and values are never
  * converted, or each top-level value stands for its JSON.
  */
-import { formatBytes } from "../../base/quantities.js";
-import { quoteEnd } from "../../base/quote-end.js";
-import { badInput, type CliError } from "../../terminal/errors.js";
-import { decodeText, lineFinder } from "../../terminal/input/decode.js";
-import { Piece } from "../../terminal/output/piece.js";
-import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
-import type { Values } from "./changes.js";
-import { addJsonString, escapeJson } from "./json-string.js";
-import { compactJson, isJson, jsonEnd, repeatedField } from "./json-text.js";
+import { formatBytes } from "../../base/quantities.ts";
+import { quoteEnd } from "../../base/quote-end.ts";
+import { badInput, type CliError } from "../../terminal/errors.ts";
+import { decodeText, lineFinder } from "../../terminal/input/decode.ts";
+import { Piece } from "../../terminal/output/piece.ts";
+import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
+import type { Values } from "./changes.ts";
+import { addJsonString, escapeJson } from "./json-string.ts";
+import { compactJson, isJson, jsonEnd, repeatedField } from "./json-text.ts";
 
 export type DocumentOptions = {
   /** Each top-level value is read as JSON. */
@@ -155,11 +155,11 @@ async function yamlEntries(text: string, firstOtherLine: number, jsonValues: boo
     const form = jsonValues ? "a file in JSON" : '"KEY": "VALUE"\nfor each key, both in double quotes';
     throw wrongLine(firstOtherLine, problem, `${form}; or several smaller files`);
   }
-  const { readYaml, YamlError } = await import("../../terminal/input/yaml.js");
+  const { readYaml, YamlError } = await import("../../terminal/input/yaml.ts");
   const lineOf = (place: number): number => place;
   try {
     if (jsonValues) {
-      const { readYamlAsJson } = await import("./yaml-json.js");
+      const { readYamlAsJson } = await import("./yaml-json.ts");
       return readYamlAsJson(text).map(({ key, value, line }) => ({ key, value, place: line, lineOf }));
     }
     return readYaml(text, { uniqueKeys: true })

@@ -1,23 +1,23 @@
 /** `edit`: keys in the user's editor. It must never overwrite another client's change, and never throw the user's text away. */
 
 import { join } from "node:path";
-import { counted } from "../../base/quantities.js";
-import { writtenAt } from "../../client/wire/compares.js";
-import { KV } from "../../client/wire/etcd.js";
-import type { Span } from "../../client/wire/keys.js";
-import { EXIT, fileFailure, refusal } from "../../terminal/errors.js";
-import { isSet, variable } from "../../terminal/flags.js";
-import { readData, readInput } from "../../terminal/input/file.js";
-import { type Change, changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
-import { note, printEach } from "../../terminal/output/print.js";
-import { ifStdoutFails } from "../../terminal/output/stdout.js";
-import { bytesOf, textOf } from "../../terminal/output/text.js";
-import { writeWhole } from "../../terminal/output/whole-file.js";
-import { runChild } from "../../terminal/processes.js";
-import { type Job, storeCommand } from "../common/job.js";
-import { changesBetween, readPairs, requestFor, type Values, valuesOf } from "./changes.js";
-import { documentLine, readDocument } from "./document.js";
-import { spanOf } from "./requests.js";
+import { counted } from "../../base/quantities.ts";
+import { writtenAt } from "../../client/wire/compares.ts";
+import { KV } from "../../client/wire/etcd.ts";
+import type { Span } from "../../client/wire/keys.ts";
+import { EXIT, fileFailure, refusal } from "../../terminal/errors.ts";
+import { isSet, variable } from "../../terminal/flags.ts";
+import { readData, readInput } from "../../terminal/input/file.ts";
+import { type Change, changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.ts";
+import { note, printEach } from "../../terminal/output/print.ts";
+import { ifStdoutFails } from "../../terminal/output/stdout.ts";
+import { bytesOf, textOf } from "../../terminal/output/text.ts";
+import { writeWhole } from "../../terminal/output/whole-file.ts";
+import { runChild } from "../../terminal/processes.ts";
+import { type Job, storeCommand } from "../common/job.ts";
+import { changesBetween, readPairs, requestFor, type Values, valuesOf } from "./changes.ts";
+import { documentLine, readDocument } from "./document.ts";
+import { spanOf } from "./requests.ts";
 
 const { mkdtempSync, readdirSync, rmSync, statSync } = process.getBuiltinModule("node:fs");
 

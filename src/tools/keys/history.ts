@@ -1,15 +1,15 @@
 /** `history` and `diff`: the past of keys, as far back as the last compaction. It must never hide that older versions are gone. */
-import { readHistory } from "../../client/store/reads.js";
-import type { KeyValue } from "../../client/wire/etcd.js";
-import { prefixSpan } from "../../client/wire/keys.js";
-import { badArgument, type CliError, refusal } from "../../terminal/errors.js";
-import { type Flags, numberFlag, textFlag } from "../../terminal/flags.js";
-import { type Change, changeLine } from "../../terminal/output/change.js";
-import { JsonList } from "../../terminal/output/go.js";
-import { note, printEach, printJson } from "../../terminal/output/print.js";
-import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
-import { storeCommand } from "../common/job.js";
-import { readChanges } from "./changes.js";
+import { readHistory } from "../../client/store/reads.ts";
+import type { KeyValue } from "../../client/wire/etcd.ts";
+import { prefixSpan } from "../../client/wire/keys.ts";
+import { badArgument, type CliError, refusal } from "../../terminal/errors.ts";
+import { type Flags, numberFlag, textFlag } from "../../terminal/flags.ts";
+import { type Change, changeLine } from "../../terminal/output/change.ts";
+import { JsonList } from "../../terminal/output/go.ts";
+import { note, printEach, printJson } from "../../terminal/output/print.ts";
+import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
+import { storeCommand } from "../common/job.ts";
+import { readChanges } from "./changes.ts";
 
 /** Goes back to the creation of the key. */
 export const history = storeCommand({

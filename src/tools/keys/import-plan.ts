@@ -1,13 +1,13 @@
 /** Compares a file with the store, and lists what `import` has to change. It must never list the deletion of a key with a lease. */
-import { partitionPoint } from "../../base/arrays.js";
-import { present } from "../../base/assert.js";
-import type { Caller } from "../../client/calls/caller.js";
-import { readPages } from "../../client/store/reads.js";
-import { FIRST_KEY, prefixSpan, type Span, spanBetween } from "../../client/wire/keys.js";
-import type { Change } from "../../terminal/output/change.js";
-import { bytesOf, textOf } from "../../terminal/output/text.js";
-import type { Values } from "./changes.js";
-import { isSameJson } from "./json-text.js";
+import { partitionPoint } from "../../base/arrays.ts";
+import { present } from "../../base/assert.ts";
+import type { Caller } from "../../client/calls/caller.ts";
+import { readPages } from "../../client/store/reads.ts";
+import { FIRST_KEY, prefixSpan, type Span, spanBetween } from "../../client/wire/keys.ts";
+import type { Change } from "../../terminal/output/change.ts";
+import { bytesOf, textOf } from "../../terminal/output/text.ts";
+import type { Values } from "./changes.ts";
+import { isSameJson } from "./json-text.ts";
 
 /** Text without these sorts as its bytes do. */
 const UNUSUAL = /[\ud800-\uffff]/;

@@ -1,9 +1,9 @@
 import { equal } from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
-import { Piece } from "../../terminal/output/piece.js";
-import { textOf } from "../../terminal/output/text.js";
-import { addJsonString } from "./json-string.js";
+import { Piece } from "../../terminal/output/piece.ts";
+import { textOf } from "../../terminal/output/text.ts";
+import { addJsonString } from "./json-string.ts";
 
 test("addJsonString agrees with JSON.stringify for each character and for noise, and also escapes what YAML needs", () => {
   const characters = Buffer.from(Array.from({ length: 0x10100 }, (_, code) => String.fromCodePoint(code)).join(""));

@@ -1,6 +1,6 @@
 /** Bytes as a string of JSON that YAML reads too. It never makes text of them: `JSON.stringify` is 20 times slower for stray bytes. */
-import type { Piece } from "../../terminal/output/piece.js";
-import { codeAt, textOf } from "../../terminal/output/text.js";
+import type { Piece } from "../../terminal/output/piece.ts";
+import { codeAt, textOf } from "../../terminal/output/text.ts";
 
 /** What JSON allows, but YAML forbids or takes for a line break, and what reorders text. */
 const ALSO_ESCAPED = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff\p{Bidi_C}]/gu;

@@ -1,5 +1,5 @@
 /** Finds, shortens and compares values of JSON as text. It must never make a number of their digits, which would round the long ones. */
-import { quoteEnd } from "../../base/quote-end.js";
+import { quoteEnd } from "../../base/quote-end.ts";
 
 /** A number, `true`, `false` or `null`, or a word that is none of them. */
 const WORD = /[^\s,}]*/y;

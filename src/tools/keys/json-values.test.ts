@@ -2,9 +2,9 @@
 import { deepEqual, equal, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import { stringify } from "yaml";
-import { fc } from "../../base/testing/fast-check.js";
-import { readDocument } from "./document.js";
-import { isSameJson } from "./json-text.js";
+import { fc } from "../../base/testing/fast-check.ts";
+import { readDocument } from "./document.ts";
+import { isSameJson } from "./json-text.ts";
 
 async function read(file: string): Promise<Record<string, string>> {
   return Object.fromEntries((await readDocument(Buffer.from(file), "", { jsonValues: true })) ?? []);

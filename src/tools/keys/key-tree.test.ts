@@ -1,10 +1,10 @@
 /** The lines of `tree` against a model that splits the keys as text, and calls itself for each folder. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { fc } from "../../base/testing/fast-check.js";
-import { Piece } from "../../terminal/output/piece.js";
-import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
-import { KeyTree } from "./key-tree.js";
+import { fc } from "../../base/testing/fast-check.ts";
+import { Piece } from "../../terminal/output/piece.ts";
+import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
+import { KeyTree } from "./key-tree.ts";
 
 function modelOf(values: ReadonlyMap<string, string>, path: string, name: string, indent: string): string {
   const value = values.get(path);

@@ -1,6 +1,6 @@
 /** The lines of `tree`. A line's branches depend on later keys, so all lines are kept until the end: as bytes, with no object for each. */
-import { Piece } from "../../terminal/output/piece.js";
-import { bytesOf, printableBytes } from "../../terminal/output/text.js";
+import { Piece } from "../../terminal/output/piece.ts";
+import { bytesOf, printableBytes } from "../../terminal/output/text.ts";
 
 const SLASH = 0x2f;
 const EQUALS = bytesOf(" = ");

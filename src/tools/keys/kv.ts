@@ -1,20 +1,20 @@
 /** `get`, `put`, `del`, `txn` and `compaction`. In a pipe they must print nothing that etcdctl does not print. */
-import type { Caller } from "../../client/calls/caller.js";
-import { streamFromAny } from "../../client/calls/read-stream.js";
-import { StoreError } from "../../client/error.js";
-import { KeyValue, KV, type RangeRequest } from "../../client/wire/etcd.js";
-import { LazyList } from "../../client/wire/protobuf.js";
-import { badArgument } from "../../terminal/errors.js";
-import { isSet, textFlag, wholeNumber } from "../../terminal/flags.js";
-import { DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
-import { note, print } from "../../terminal/output/print.js";
-import { claimStdin, readLine, readStdin } from "../../terminal/stdin.js";
-import { storeCommand } from "../common/job.js";
-import { LazyKV, type LazyRange, rangeStream } from "../common/wire.js";
-import { readDeletions } from "./changes.js";
-import { DEL, deleteOf, GET, PUT, putOf, rangeOf, spanOf } from "./requests.js";
-import { deleteResult, FORMATS, HEX_FLAG, putResult, rangeResult, txnResult, withTable } from "./results.js";
-import { readTxn } from "./txn-text.js";
+import type { Caller } from "../../client/calls/caller.ts";
+import { streamFromAny } from "../../client/calls/read-stream.ts";
+import { StoreError } from "../../client/error.ts";
+import { KeyValue, KV, type RangeRequest } from "../../client/wire/etcd.ts";
+import { LazyList } from "../../client/wire/protobuf.ts";
+import { badArgument } from "../../terminal/errors.ts";
+import { isSet, textFlag, wholeNumber } from "../../terminal/flags.ts";
+import { DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.ts";
+import { note, print } from "../../terminal/output/print.ts";
+import { claimStdin, readLine, readStdin } from "../../terminal/stdin.ts";
+import { storeCommand } from "../common/job.ts";
+import { LazyKV, type LazyRange, rangeStream } from "../common/wire.ts";
+import { readDeletions } from "./changes.ts";
+import { DEL, deleteOf, GET, PUT, putOf, rangeOf, spanOf } from "./requests.ts";
+import { deleteResult, FORMATS, HEX_FLAG, putResult, rangeResult, txnResult, withTable } from "./results.ts";
+import { readTxn } from "./txn-text.ts";
 
 /** A missing key is not an error. */
 export const get = storeCommand({

@@ -1,9 +1,9 @@
 /** The parts of a range that rights cover, against a test of each key by itself. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { fc } from "../../base/testing/fast-check.js";
-import { contains, FIRST_KEY, prefixSpan } from "../../client/wire/keys.js";
-import { partsOf } from "./readable.js";
+import { fc } from "../../base/testing/fast-check.ts";
+import { contains, FIRST_KEY, prefixSpan } from "../../client/wire/keys.ts";
+import { partsOf } from "./readable.ts";
 
 test("each key that a right covers lies in exactly one part, and no other key in any", () => {
   const key = fc.array(fc.constantFrom(0, 1, 97, 255), { minLength: 1, maxLength: 2 }).map((bytes) => Buffer.from(bytes));

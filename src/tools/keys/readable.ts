@@ -1,8 +1,8 @@
 /** Narrows a listing to the keys that its user may read. Servers never filter an answer, but they tell a user its own rights. */
-import type { Caller } from "../../client/calls/caller.js";
-import { Denial } from "../../client/calls/denial.js";
-import { FIRST_KEY, idOf, type Span } from "../../client/wire/keys.js";
-import { PERMISSION_TYPES, Roles, Users } from "../common/wire.js";
+import type { Caller } from "../../client/calls/caller.ts";
+import { Denial } from "../../client/calls/denial.ts";
+import { FIRST_KEY, idOf, type Span } from "../../client/wire/keys.ts";
+import { PERMISSION_TYPES, Roles, Users } from "../common/wire.ts";
 
 /** Ranges in the order of their keys. They do not overlap. */
 export type Spans = ReadonlyArray<Required<Span>>;

@@ -1,8 +1,8 @@
 /** Wrong input to the commands of a store: a sentence names the mistake and the remedy, and no server is asked. */
 import { deepEqual, rejects, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { putOf, rangeOf } from "./requests.js";
-import { readTxn } from "./txn-text.js";
+import { putOf, rangeOf } from "./requests.ts";
+import { readTxn } from "./txn-text.ts";
 
 const FLAGS: ReadonlyArray<readonly [flags: Readonly<Record<string, unknown>>, message: RegExp]> = [
   [{ prefix: true, fromKey: true }, /^--prefix and --from-key exclude each other$/],

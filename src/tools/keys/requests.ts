@@ -1,10 +1,10 @@
 /** The syntax of get, put and del, and the requests that they stand for, alone or in a transaction. It must never ask a server. */
-import type { DeleteRangeRequest, PutRequest, RangeRequest } from "../../client/wire/etcd.js";
-import { FIRST_KEY, prefixSpan, type Span } from "../../client/wire/keys.js";
-import { badArgument } from "../../terminal/errors.js";
-import { camelCase, type Flags, isSet, numberFlag, oneOf, textFlag } from "../../terminal/flags.js";
-import { bytesOf } from "../../terminal/output/text.js";
-import type { Input } from "../common/frame/command.js";
+import type { DeleteRangeRequest, PutRequest, RangeRequest } from "../../client/wire/etcd.ts";
+import { FIRST_KEY, prefixSpan, type Span } from "../../client/wire/keys.ts";
+import { badArgument } from "../../terminal/errors.ts";
+import { camelCase, type Flags, isSet, numberFlag, oneOf, textFlag } from "../../terminal/flags.ts";
+import { bytesOf } from "../../terminal/output/text.ts";
+import type { Input } from "../common/frame/command.ts";
 
 type Words = Pick<Input, "args" | "flags">;
 

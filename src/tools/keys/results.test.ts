@@ -1,12 +1,12 @@
 /** The formats that print pair by pair agree with the general `goJson`, `goMessage` and `fieldLines` on whole decoded answers. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { fc } from "../../base/testing/fast-check.js";
-import { type KeyValue, TxnResponse, WatchResponse } from "../../client/wire/etcd.js";
-import { decode, encode } from "../../client/wire/protobuf.js";
-import { fieldLines, goJson, goMessage, headerLines } from "../../terminal/output/go.js";
-import { LazyTxn } from "../common/wire.js";
-import { txnResult, watchResult } from "./results.js";
+import { fc } from "../../base/testing/fast-check.ts";
+import { type KeyValue, TxnResponse, WatchResponse } from "../../client/wire/etcd.ts";
+import { decode, encode } from "../../client/wire/protobuf.ts";
+import { fieldLines, goJson, goMessage, headerLines } from "../../terminal/output/go.ts";
+import { LazyTxn } from "../common/wire.ts";
+import { txnResult, watchResult } from "./results.ts";
 
 const bytes = fc.uint8Array({ maxLength: 5 });
 const number = fc.oneof(fc.nat(1), fc.maxSafeInteger());

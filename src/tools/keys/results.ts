@@ -1,13 +1,13 @@
 /** The answers to get, put, del, txn and watch in etcdctl's formats. The format `simple` must print keys and values byte for byte. */
-import { chain } from "../../base/iterables.js";
-import { EVENT_TYPE, type Event, type KeyValue, PutResponse, WatchResponse } from "../../client/wire/etcd.js";
-import { encode } from "../../client/wire/protobuf.js";
-import { type Flags, isSet } from "../../terminal/flags.js";
-import { fieldLines, goJson, goMessage, headerLines, JsonList } from "../../terminal/output/go.js";
-import type { Line, Result } from "../../terminal/output/print.js";
-import { renderTextTable } from "../../terminal/output/table.js";
-import { hexOf, printable, quote, textOf } from "../../terminal/output/text.js";
-import { LazyDeletion, LazyRange, LazyTxn } from "../common/wire.js";
+import { chain } from "../../base/iterables.ts";
+import { EVENT_TYPE, type Event, type KeyValue, PutResponse, WatchResponse } from "../../client/wire/etcd.ts";
+import { encode } from "../../client/wire/protobuf.ts";
+import { type Flags, isSet } from "../../terminal/flags.ts";
+import { fieldLines, goJson, goMessage, headerLines, JsonList } from "../../terminal/output/go.ts";
+import type { Line, Result } from "../../terminal/output/print.ts";
+import { renderTextTable } from "../../terminal/output/table.ts";
+import { hexOf, printable, quote, textOf } from "../../terminal/output/text.ts";
+import { LazyDeletion, LazyRange, LazyTxn } from "../common/wire.ts";
 
 /** The formats of every result in this file. */
 export const FORMATS = ["simple", "json", "fields", "protobuf"];

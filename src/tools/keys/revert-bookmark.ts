@@ -3,13 +3,13 @@
  * written since the first.
  */
 import { dirname, join } from "node:path";
-import { codeOf } from "../../base/errors.js";
-import { fileFailure, reasonOf } from "../../terminal/errors.js";
-import { variable } from "../../terminal/flags.js";
-import { readInput } from "../../terminal/input/file.js";
-import { homeDirectory } from "../../terminal/input/path.js";
-import { warn } from "../../terminal/output/print.js";
-import { writeWholeSync } from "../../terminal/output/whole-file.js";
+import { codeOf } from "../../base/errors.ts";
+import { fileFailure, reasonOf } from "../../terminal/errors.ts";
+import { variable } from "../../terminal/flags.ts";
+import { readInput } from "../../terminal/input/file.ts";
+import { homeDirectory } from "../../terminal/input/path.ts";
+import { warn } from "../../terminal/output/print.ts";
+import { writeWholeSync } from "../../terminal/output/whole-file.ts";
 
 const fs = process.getBuiltinModule("node:fs");
 

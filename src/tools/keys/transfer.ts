@@ -1,28 +1,28 @@
 /** `export` and `import`. An import must never write before all of its input was understood, nor delete a key that it has not seen. */
 
-import { counted } from "../../base/quantities.js";
-import type { Caller } from "../../client/calls/caller.js";
-import { readPages } from "../../client/store/reads.js";
-import { notWrittenAfter } from "../../client/wire/compares.js";
-import type { KeyValue } from "../../client/wire/etcd.js";
-import { prefixSpan } from "../../client/wire/keys.js";
-import { shellWord } from "../../terminal/as-typed.js";
-import { badArgument, badInput, EXIT, refusal } from "../../terminal/errors.js";
-import { isSet, numberFlag, oneOf, textFlag } from "../../terminal/flags.js";
-import { readData } from "../../terminal/input/file.js";
-import { type Change, changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
-import { note, print, printEach, printWith } from "../../terminal/output/print.js";
-import { ifStdoutFails } from "../../terminal/output/stdout.js";
-import { bytesOf, printable, textOf } from "../../terminal/output/text.js";
-import { readStdin } from "../../terminal/stdin.js";
-import { storeCommand } from "../common/job.js";
-import { batchesOf } from "../common/revert/batches.js";
-import { blindTxn } from "../common/wire.js";
-import { REV_FLAG } from "./browse.js";
-import { requestFor, type Values } from "./changes.js";
-import { addDocumentLine, addJsonLine, type DocumentOptions, readDocument } from "./document.js";
-import { type Plan, planImport } from "./import-plan.js";
-import { isJson, repeatedField } from "./json-text.js";
+import { counted } from "../../base/quantities.ts";
+import type { Caller } from "../../client/calls/caller.ts";
+import { readPages } from "../../client/store/reads.ts";
+import { notWrittenAfter } from "../../client/wire/compares.ts";
+import type { KeyValue } from "../../client/wire/etcd.ts";
+import { prefixSpan } from "../../client/wire/keys.ts";
+import { shellWord } from "../../terminal/as-typed.ts";
+import { badArgument, badInput, EXIT, refusal } from "../../terminal/errors.ts";
+import { isSet, numberFlag, oneOf, textFlag } from "../../terminal/flags.ts";
+import { readData } from "../../terminal/input/file.ts";
+import { type Change, changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.ts";
+import { note, print, printEach, printWith } from "../../terminal/output/print.ts";
+import { ifStdoutFails } from "../../terminal/output/stdout.ts";
+import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
+import { readStdin } from "../../terminal/stdin.ts";
+import { storeCommand } from "../common/job.ts";
+import { batchesOf } from "../common/revert/batches.ts";
+import { blindTxn } from "../common/wire.ts";
+import { REV_FLAG } from "./browse.ts";
+import { requestFor, type Values } from "./changes.ts";
+import { addDocumentLine, addJsonLine, type DocumentOptions, readDocument } from "./document.ts";
+import { type Plan, planImport } from "./import-plan.ts";
+import { isJson, repeatedField } from "./json-text.ts";
 
 /** A name and a slash. `app` would take in `app2/`, and an unset variable leaves an empty prefix or a lone slash. */
 const FOLDER = /[^/]\/$/;

@@ -1,10 +1,10 @@
 /** The words of a transaction arrive as they were typed. */
 import { deepEqual, equal, rejects } from "node:assert/strict";
 import { test } from "node:test";
-import { fc } from "../../base/testing/fast-check.js";
-import { ONLY_IN_FULL } from "../../base/testing/run-settings.js";
-import { quote, textOf } from "../../terminal/output/text.js";
-import { readTxn } from "./txn-text.js";
+import { fc } from "../../base/testing/fast-check.ts";
+import { ONLY_IN_FULL } from "../../base/testing/run-settings.ts";
+import { quote, textOf } from "../../terminal/output/text.ts";
+import { readTxn } from "./txn-text.ts";
 
 /** The compared key and value, then the written ones, for the same two words in both places. */
 async function wordsOf(key: string, value: string): Promise<readonly string[]> {

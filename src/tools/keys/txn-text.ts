@@ -3,17 +3,17 @@
  * It must never guess: a line that is not understood ends the command before anything is sent.
  */
 
-import { formatBytes } from "../../base/quantities.js";
-import { quoteEnd } from "../../base/quote-end.js";
-import { COMPARE_RESULT, COMPARE_TARGET, type Compare, type RequestOp, type TxnRequest } from "../../client/wire/etcd.js";
-import { badInput, CliError } from "../../terminal/errors.js";
-import { wholeNumber } from "../../terminal/flags.js";
-import { LINE_BYTES_MAX } from "../../terminal/input/decode.js";
-import { splitWords } from "../../terminal/input/words.js";
-import { bytesOf, printable, unquote } from "../../terminal/output/text.js";
-import type { Command, Input } from "../common/frame/command.js";
-import { checkArgs, parseWords } from "../common/frame/parse.js";
-import { DEL, deleteOf, GET, leaseOf, PUT, putOf, rangeOf } from "./requests.js";
+import { formatBytes } from "../../base/quantities.ts";
+import { quoteEnd } from "../../base/quote-end.ts";
+import { COMPARE_RESULT, COMPARE_TARGET, type Compare, type RequestOp, type TxnRequest } from "../../client/wire/etcd.ts";
+import { badInput, CliError } from "../../terminal/errors.ts";
+import { wholeNumber } from "../../terminal/flags.ts";
+import { LINE_BYTES_MAX } from "../../terminal/input/decode.ts";
+import { splitWords } from "../../terminal/input/words.ts";
+import { bytesOf, printable, unquote } from "../../terminal/output/text.ts";
+import type { Command, Input } from "../common/frame/command.ts";
+import { checkArgs, parseWords } from "../common/frame/parse.ts";
+import { DEL, deleteOf, GET, leaseOf, PUT, putOf, rangeOf } from "./requests.ts";
 
 type NextLine = () => Promise<string | undefined>;
 type NextNumbered = () => Promise<{ readonly line: string | undefined; readonly number: number }>;

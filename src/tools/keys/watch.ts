@@ -1,20 +1,20 @@
 /** `watch`: prints changes until Ctrl-C ends the process. It must print each change once, whichever servers fail. */
-import { hasCode, isPassing, isRefusedByAll } from "../../client/checks.js";
-import { StoreError } from "../../client/error.js";
-import type { Event, WatchResponse } from "../../client/wire/etcd.js";
-import { badArgument, badInput, type CliError, EXIT, refusal } from "../../terminal/errors.js";
-import { isSet, numberFlag, textFlag, variable } from "../../terminal/flags.js";
-import { changeLine } from "../../terminal/output/change.js";
-import { note, type Painted, print } from "../../terminal/output/print.js";
-import { quote, textOf } from "../../terminal/output/text.js";
-import { runChild } from "../../terminal/processes.js";
-import { readLine } from "../../terminal/stdin.js";
-import { explainRequest } from "../common/connect/failures.js";
-import type { Input } from "../common/frame/command.js";
-import { type Job, storeCommand } from "../common/job.js";
-import { SPAN, spanOf } from "./requests.js";
-import { FORMATS, HEX_FLAG, typeOf, watchResult } from "./results.js";
-import { parseRequestLine } from "./txn-text.js";
+import { hasCode, isPassing, isRefusedByAll } from "../../client/checks.ts";
+import { StoreError } from "../../client/error.ts";
+import type { Event, WatchResponse } from "../../client/wire/etcd.ts";
+import { badArgument, badInput, type CliError, EXIT, refusal } from "../../terminal/errors.ts";
+import { isSet, numberFlag, textFlag, variable } from "../../terminal/flags.ts";
+import { changeLine } from "../../terminal/output/change.ts";
+import { note, type Painted, print } from "../../terminal/output/print.ts";
+import { quote, textOf } from "../../terminal/output/text.ts";
+import { runChild } from "../../terminal/processes.ts";
+import { readLine } from "../../terminal/stdin.ts";
+import { explainRequest } from "../common/connect/failures.ts";
+import type { Input } from "../common/frame/command.ts";
+import { type Job, storeCommand } from "../common/job.ts";
+import { SPAN, spanOf } from "./requests.ts";
+import { FORMATS, HEX_FLAG, typeOf, watchResult } from "./results.ts";
+import { parseRequestLine } from "./txn-text.ts";
 
 const WATCH = {
   args: {

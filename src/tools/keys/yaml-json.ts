@@ -1,6 +1,6 @@
 /** Makes JSON of the values of a YAML file. It must never guess a type. Import this file dynamically, as `yaml.ts`. */
-import { readYamlTrees, YamlError, type YamlTree } from "../../terminal/input/yaml.js";
-import { isJson } from "./json-text.js";
+import { readYamlTrees, YamlError, type YamlTree } from "../../terminal/input/yaml.ts";
+import { isJson } from "./json-text.ts";
 
 const NULL = /^(|~|null|Null|NULL)$/;
 const BOOLEAN = /^(true|True|TRUE|false|False|FALSE)$/;

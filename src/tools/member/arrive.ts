@@ -3,14 +3,14 @@
  * by their disks. Nothing is written for a server that never starts.
  */
 
-import type { Member, StatusResponse } from "../../api/gen/admin_pb.js";
-import { joinCommand, joinNeeds, withAllRestrictions } from "../../api/operator/join-command.js";
-import { membersOf, newestAt } from "../../api/operator/members.js";
-import { parseAddress } from "../../base/address.js";
-import { formatDuration } from "../../base/quantities.js";
-import { StoreError } from "../../client/error.js";
-import { badInput, refusal } from "../../terminal/errors.js";
-import type { Operator } from "./operator.js";
+import type { Member, StatusResponse } from "../../api/gen/admin_pb.ts";
+import { joinCommand, joinNeeds, withAllRestrictions } from "../../api/operator/join-command.ts";
+import { membersOf, newestAt } from "../../api/operator/members.ts";
+import { parseAddress } from "../../base/address.ts";
+import { formatDuration } from "../../base/quantities.ts";
+import { StoreError } from "../../client/error.ts";
+import { badInput, refusal } from "../../terminal/errors.ts";
+import type { Operator } from "./operator.ts";
 
 export type Arrival = {
   /** Paxos address of the new server. */

@@ -3,20 +3,20 @@
  * settled, and reports it.
  */
 
-import type { StatusResponse } from "../../api/gen/admin_pb.js";
-import { joinCommand, joinNeeds, withAllRestrictions } from "../../api/operator/join-command.js";
-import { describeMember, membersOf, newestAt } from "../../api/operator/members.js";
-import { StoreError } from "../../client/error.js";
-import { asTyped } from "../../terminal/as-typed.js";
-import { badInput, CliError, EXIT } from "../../terminal/errors.js";
-import { type Flags, isSet, parseTimeout, textFlag } from "../../terminal/flags.js";
-import { painter } from "../../terminal/output/table.js";
-import type { MemberChange } from "../common/admin-client.js";
-import { operatorOptions, statusOptions } from "../common/connect/client-options.js";
-import { arrive, newAddress } from "./arrive.js";
-import { etcdIdOf, findMember, idOf, isIdentity, isNobody, noMember } from "./names.js";
-import { Operator } from "./operator.js";
-import { type MembersFormat, renderChange, renderMembers } from "./view.js";
+import type { StatusResponse } from "../../api/gen/admin_pb.ts";
+import { joinCommand, joinNeeds, withAllRestrictions } from "../../api/operator/join-command.ts";
+import { describeMember, membersOf, newestAt } from "../../api/operator/members.ts";
+import { StoreError } from "../../client/error.ts";
+import { asTyped } from "../../terminal/as-typed.ts";
+import { badInput, CliError, EXIT } from "../../terminal/errors.ts";
+import { type Flags, isSet, parseTimeout, textFlag } from "../../terminal/flags.ts";
+import { painter } from "../../terminal/output/table.ts";
+import type { MemberChange } from "../common/admin-client.ts";
+import { operatorOptions, statusOptions } from "../common/connect/client-options.ts";
+import { arrive, newAddress } from "./arrive.ts";
+import { etcdIdOf, findMember, idOf, isIdentity, isNobody, noMember } from "./names.ts";
+import { Operator } from "./operator.ts";
+import { type MembersFormat, renderChange, renderMembers } from "./view.ts";
 
 /** How long to wait until a change is settled, and until a new server has copied the data and votes. Milliseconds. */
 const SETTLE_MS = 30_000;

@@ -3,16 +3,16 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { status } from "@grpc/grpc-js";
-import { memberIdOf } from "../../api/etcd/header.js";
-import { type MemberSchema, StatusResponseSchema } from "../../api/gen/admin_pb.js";
-import { joinCommand } from "../../api/operator/join-command.js";
-import { FakeFailure, startFakeServer } from "../../client/testing/fake-server.js";
-import { clusterId, replicaId } from "../../paxos/terms/ids.js";
-import { CliError } from "../../terminal/errors.js";
-import { arrive, newAddress } from "./arrive.js";
-import { findMember, idOf, isNobody } from "./names.js";
-import { Operator } from "./operator.js";
-import { renderChange, renderMembers } from "./view.js";
+import { memberIdOf } from "../../api/etcd/header.ts";
+import { type MemberSchema, StatusResponseSchema } from "../../api/gen/admin_pb.ts";
+import { joinCommand } from "../../api/operator/join-command.ts";
+import { FakeFailure, startFakeServer } from "../../client/testing/fake-server.ts";
+import { clusterId, replicaId } from "../../paxos/terms/ids.ts";
+import { CliError } from "../../terminal/errors.ts";
+import { arrive, newAddress } from "./arrive.ts";
+import { findMember, idOf, isNobody } from "./names.ts";
+import { Operator } from "./operator.ts";
+import { renderChange, renderMembers } from "./view.ts";
 
 type MemberInit = MessageInitShape<typeof MemberSchema>;
 

@@ -3,12 +3,12 @@
  * for the server that is asked. It must never guess between two members.
  */
 
-import { memberIdOf } from "../../api/etcd/header.js";
-import type { Member, StatusResponse } from "../../api/gen/admin_pb.js";
-import { describeMember, membersOf } from "../../api/operator/members.js";
-import { canonicalOf, parseAddress } from "../../base/address.js";
-import { clusterId as clusterIdOf, replicaId as replicaIdOf } from "../../paxos/terms/ids.js";
-import { badInput, type CliError } from "../../terminal/errors.js";
+import { memberIdOf } from "../../api/etcd/header.ts";
+import type { Member, StatusResponse } from "../../api/gen/admin_pb.ts";
+import { describeMember, membersOf } from "../../api/operator/members.ts";
+import { canonicalOf, parseAddress } from "../../base/address.ts";
+import { clusterId as clusterIdOf, replicaId as replicaIdOf } from "../../paxos/terms/ids.ts";
+import { badInput, type CliError } from "../../terminal/errors.ts";
 
 const REPLICA_ID = /^[0-9]{1,15}$/;
 

@@ -3,12 +3,12 @@
  * all client addresses, so it can continue if the server that it asked first is removed.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import type { StatusResponse } from "../../api/gen/admin_pb.js";
-import { StartWait } from "../../client/calls/start-wait.js";
-import { StoreError } from "../../client/error.js";
-import { AdminClient, type MemberChange, type OperatorRequestOptions } from "../common/admin-client.js";
-import type { OperatorOptions } from "../common/connect/client-options.js";
-import { StatusClient } from "../common/connect/status-client.js";
+import type { StatusResponse } from "../../api/gen/admin_pb.ts";
+import { StartWait } from "../../client/calls/start-wait.ts";
+import { StoreError } from "../../client/error.ts";
+import { AdminClient, type MemberChange, type OperatorRequestOptions } from "../common/admin-client.ts";
+import type { OperatorOptions } from "../common/connect/client-options.ts";
+import { StatusClient } from "../common/connect/status-client.ts";
 
 /** The interval between status calls during a wait. Milliseconds. */
 const POLL_MS = 200;

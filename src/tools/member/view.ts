@@ -1,8 +1,8 @@
 /** Renders members and changes as a table, comma-separated lines or JSON. It must never ask a server. */
 
-import type { Member, StatusResponse } from "../../api/gen/admin_pb.js";
-import { configurationLine, memberNote, membersOf } from "../../api/operator/members.js";
-import { type Paint, renderTable } from "../../terminal/output/table.js";
+import type { Member, StatusResponse } from "../../api/gen/admin_pb.ts";
+import { configurationLine, memberNote, membersOf } from "../../api/operator/members.ts";
+import { type Paint, renderTable } from "../../terminal/output/table.ts";
 
 export type MembersFormat = "table" | "simple" | "json";
 

@@ -1,24 +1,24 @@
 /** The running cluster, as seen through the member that is moved. */
 
-import { lowestAddress } from "../../base/address.js";
-import { Caller } from "../../client/calls/caller.js";
-import { messageOf } from "../../client/checks.js";
-import { StoreError } from "../../client/error.js";
-import { Cluster, KV, Maintenance } from "../../client/wire/etcd.js";
-import { findAlias } from "../../main/alias.js";
-import { operatorSecret } from "../../main/settings/operator-secret.js";
-import { asTyped } from "../../terminal/as-typed.js";
-import { refusal } from "../../terminal/errors.js";
-import type { Flags } from "../../terminal/flags.js";
-import { clientOptions } from "../common/connect/client-options.js";
-import { flagsAgain } from "../common/connect/flags-again.js";
-import { type ConnectionOptions, settingLookup } from "../common/connect/options.js";
-import { knock } from "../mirror/ports.js";
-import type { Member } from "./member.js";
-import type { Copy } from "./move.js";
-import { inFolder, type Service } from "./service.js";
-import { dialled } from "./stranger.js";
-import type { Peer, Roster, Task } from "./task.js";
+import { lowestAddress } from "../../base/address.ts";
+import { Caller } from "../../client/calls/caller.ts";
+import { messageOf } from "../../client/checks.ts";
+import { StoreError } from "../../client/error.ts";
+import { Cluster, KV, Maintenance } from "../../client/wire/etcd.ts";
+import { findAlias } from "../../main/alias.ts";
+import { operatorSecret } from "../../main/settings/operator-secret.ts";
+import { asTyped } from "../../terminal/as-typed.ts";
+import { refusal } from "../../terminal/errors.ts";
+import type { Flags } from "../../terminal/flags.ts";
+import { clientOptions } from "../common/connect/client-options.ts";
+import { flagsAgain } from "../common/connect/flags-again.ts";
+import { type ConnectionOptions, settingLookup } from "../common/connect/options.ts";
+import { knock } from "../mirror/ports.ts";
+import type { Member } from "./member.ts";
+import type { Copy } from "./move.ts";
+import { inFolder, type Service } from "./service.ts";
+import { dialled } from "./stranger.ts";
+import type { Peer, Roster, Task } from "./task.ts";
 
 /** A running store, through this member. */
 export type Source = { readonly connection: ConnectionOptions; readonly caller: Caller; readonly roster: Roster };

@@ -1,9 +1,9 @@
 /** The words of `synod migrate`. Every start of `synod` loads this table, so it imports the steps only when they run. */
 
-import { badArgument } from "../../terminal/errors.js";
-import { oneOf } from "../../terminal/flags.js";
-import type { Command, Terms } from "../common/frame/command.js";
-import { parseWords } from "../common/frame/parse.js";
+import { badArgument } from "../../terminal/errors.ts";
+import { oneOf } from "../../terminal/flags.ts";
+import type { Command, Terms } from "../common/frame/command.ts";
+import { parseWords } from "../common/frame/parse.ts";
 
 const STEPS = ["check", "copy", "switch", "verify", "undo"] as const;
 
@@ -50,7 +50,7 @@ export function migrateCommand(serverFlags: Terms): Command {
       if (server.text !== undefined) {
         throw badArgument(`'${server.text}' is not a flag of etcd`, "only the flags after the two dashes, without the program's name");
       }
-      return await (await import("./steps.js")).runStep(step, { flags, serverFlags: server.flags, parse });
+      return await (await import("./steps.ts")).runStep(step, { flags, serverFlags: server.flags, parse });
     },
   };
 }

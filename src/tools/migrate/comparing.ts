@@ -1,7 +1,7 @@
 /** Compares the old service with the new one. */
-import type { Summary } from "../../core/offline/state-summary.js";
-import { compareServices, type Difference, refuseUnaccepted } from "./differences.js";
-import type { Task } from "./task.js";
+import type { Summary } from "../../core/offline/state-summary.ts";
+import { compareServices, type Difference, refuseUnaccepted } from "./differences.ts";
+import type { Task } from "./task.ts";
 
 /** The revision of the users in a store that has never had one. */
 const NO_USERS = 1;

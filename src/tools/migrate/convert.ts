@@ -2,20 +2,20 @@
 import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { counted } from "../../base/quantities.js";
-import type { Caller } from "../../client/calls/caller.js";
-import { differenceOf, type Summary, summaryOfFile } from "../../core/offline/state-summary.js";
-import { NodeFileSystem } from "../../main/adapters/node-file-system.js";
-import { refusal } from "../../terminal/errors.js";
-import { progressLine } from "../../terminal/output/progress.js";
-import { syncPath } from "../../terminal/output/whole-file.js";
-import { hexId, type Inventory, revisionOf, saveInventory, takeInventory } from "../compare/inventory.js";
-import { snapshotBlobs } from "../snapshot/save.js";
-import { reach, type Source } from "./cluster.js";
-import { checkSpace, remove, syncAll } from "./files.js";
-import { marksOf } from "./marks.js";
-import type { Converted, Copy, Findings, Move } from "./move.js";
-import type { Built, Roster, Snapshot, Task } from "./task.js";
+import { counted } from "../../base/quantities.ts";
+import type { Caller } from "../../client/calls/caller.ts";
+import { differenceOf, type Summary, summaryOfFile } from "../../core/offline/state-summary.ts";
+import { NodeFileSystem } from "../../main/adapters/node-file-system.ts";
+import { refusal } from "../../terminal/errors.ts";
+import { progressLine } from "../../terminal/output/progress.ts";
+import { syncPath } from "../../terminal/output/whole-file.ts";
+import { hexId, type Inventory, revisionOf, saveInventory, takeInventory } from "../compare/inventory.ts";
+import { snapshotBlobs } from "../snapshot/save.ts";
+import { reach, type Source } from "./cluster.ts";
+import { checkSpace, remove, syncAll } from "./files.ts";
+import { marksOf } from "./marks.ts";
+import type { Converted, Copy, Findings, Move } from "./move.ts";
+import type { Built, Roster, Snapshot, Task } from "./task.ts";
 
 /** Makes `new` and `keys` in the folder. */
 export async function convert(task: Task, source: Source, folder: string): Promise<Converted & Omit<Built, "summary">> {

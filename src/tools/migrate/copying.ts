@@ -1,28 +1,28 @@
 /** The steps that talk to a running store: `check` and `copy` to the old one, `verify` to the new one. */
 import { join } from "node:path";
-import { Caller } from "../../client/calls/caller.js";
-import { hasCode } from "../../client/checks.js";
-import { Maintenance } from "../../client/wire/etcd.js";
-import { EXIT, refusal } from "../../terminal/errors.js";
-import { note, warn } from "../../terminal/output/print.js";
-import { toCliError } from "../common/connect/synod-failures.js";
-import { Authentication } from "../common/wire.js";
-import { compareWith } from "../compare/compare.js";
-import { hexId, loadInventory } from "../compare/inventory.js";
-import { checkNoOtherAlarm, fenceWarning, raiseFence, readFence } from "../mirror/fence.js";
-import { connectionFlags, liftCommand, readRoster, type Source, takenAddress } from "./cluster.js";
-import { checkDifferences } from "./comparing.js";
-import { convert, describe, keepCopy } from "./convert.js";
-import { refuseUnaccepted } from "./differences.js";
-import { makeFolder, remove } from "./files.js";
-import { clearMarks, setMark, unchecked } from "./marks.js";
-import { changesOf, type Member, planOf } from "./member.js";
-import { compareMemberHashes } from "./member-hashes.js";
-import type { Converted } from "./move.js";
-import { convertStopped, othersOf } from "./stopped.js";
-import { probeServer } from "./stranger.js";
-import { checkCanLeave } from "./synod.js";
-import type { StartCheck, Task } from "./task.js";
+import { Caller } from "../../client/calls/caller.ts";
+import { hasCode } from "../../client/checks.ts";
+import { Maintenance } from "../../client/wire/etcd.ts";
+import { EXIT, refusal } from "../../terminal/errors.ts";
+import { note, warn } from "../../terminal/output/print.ts";
+import { toCliError } from "../common/connect/synod-failures.ts";
+import { Authentication } from "../common/wire.ts";
+import { compareWith } from "../compare/compare.ts";
+import { hexId, loadInventory } from "../compare/inventory.ts";
+import { checkNoOtherAlarm, fenceWarning, raiseFence, readFence } from "../mirror/fence.ts";
+import { connectionFlags, liftCommand, readRoster, type Source, takenAddress } from "./cluster.ts";
+import { checkDifferences } from "./comparing.ts";
+import { convert, describe, keepCopy } from "./convert.ts";
+import { refuseUnaccepted } from "./differences.ts";
+import { makeFolder, remove } from "./files.ts";
+import { clearMarks, setMark, unchecked } from "./marks.ts";
+import { changesOf, type Member, planOf } from "./member.ts";
+import { compareMemberHashes } from "./member-hashes.ts";
+import type { Converted } from "./move.ts";
+import { convertStopped, othersOf } from "./stopped.ts";
+import { probeServer } from "./stranger.ts";
+import { checkCanLeave } from "./synod.ts";
+import type { StartCheck, Task } from "./task.ts";
 
 /** Compares the two services, and rehearses all but the fence and the switch. */
 export async function check(task: Task): Promise<readonly string[]> {

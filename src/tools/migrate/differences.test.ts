@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { temporaryFolder } from "../../base/testing/temporary-folder.js";
-import { camelCase } from "../../terminal/flags.js";
-import { acceptedIn, compareServices, DIFFERENCE_NAMES, refuseUnaccepted } from "./differences.js";
-import { readAs, type Start, type StoreName } from "./service.js";
+import { temporaryFolder } from "../../base/testing/temporary-folder.ts";
+import { camelCase } from "../../terminal/flags.ts";
+import { acceptedIn, compareServices, DIFFERENCE_NAMES, refuseUnaccepted } from "./differences.ts";
+import { readAs, type Start, type StoreName } from "./service.ts";
 
 const folder = temporaryFolder();
 const urls = (scheme: string, host = "10.0.0.1") =>

@@ -1,13 +1,13 @@
 /** What stops a move until the operator accepts it by name: a wider access, a loss of data or history, or a refusal of today's use. */
 
-import { isPublicHost, splitAddress } from "../../base/address.js";
-import { formatBytes, formatDuration } from "../../base/quantities.js";
-import { LIMITS } from "../../core/server/terms/config.js";
-import { refusal } from "../../terminal/errors.js";
-import { type Flags, oneOf } from "../../terminal/flags.js";
-import { readInput } from "../../terminal/input/file.js";
-import { warn } from "../../terminal/output/print.js";
-import type { Demand, Service } from "./service.js";
+import { isPublicHost, splitAddress } from "../../base/address.ts";
+import { formatBytes, formatDuration } from "../../base/quantities.ts";
+import { LIMITS } from "../../core/server/terms/config.ts";
+import { refusal } from "../../terminal/errors.ts";
+import { type Flags, oneOf } from "../../terminal/flags.ts";
+import { readInput } from "../../terminal/input/file.ts";
+import { warn } from "../../terminal/output/print.ts";
+import type { Demand, Service } from "./service.ts";
 
 /** The two services, and whether the store has users. */
 export type Comparison = { readonly old: Service; readonly next: Service; readonly hasUsers: boolean };

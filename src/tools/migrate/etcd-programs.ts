@@ -2,14 +2,14 @@
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, dirname, join, resolve } from "node:path";
-import { flagOf, SETTINGS } from "../../main/settings/settings.js";
-import { ETCD_FLAGS } from "../../main/settings/sources/etcd/flags.js";
-import { etcdFlags, etcdVariables } from "../../main/settings/sources/etcd/given.js";
-import { shellWord } from "../../terminal/as-typed.js";
-import { refusal } from "../../terminal/errors.js";
-import { camelCase, type Flags, textFlag } from "../../terminal/flags.js";
-import { etcdFileOf, type Start } from "./service.js";
-import type { StartCheck } from "./task.js";
+import { flagOf, SETTINGS } from "../../main/settings/settings.ts";
+import { ETCD_FLAGS } from "../../main/settings/sources/etcd/flags.ts";
+import { etcdFlags, etcdVariables } from "../../main/settings/sources/etcd/given.ts";
+import { shellWord } from "../../terminal/as-typed.ts";
+import { refusal } from "../../terminal/errors.ts";
+import { camelCase, type Flags, textFlag } from "../../terminal/flags.ts";
+import { etcdFileOf, type Start } from "./service.ts";
+import type { StartCheck } from "./task.ts";
 
 const OWN_TOOL = "--etcdutl PROGRAM\nwith the etcdutl of the etcd that you will start, or its etcdctl before 3.5";
 

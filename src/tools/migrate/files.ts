@@ -1,10 +1,10 @@
 /** File operations that outlast a power cut. They are synchronous, so that nothing comes between two renames. */
 import * as fs from "node:fs";
 import { dirname, join } from "node:path";
-import { formatBytes } from "../../base/quantities.js";
-import { procLines } from "../../main/directory/volumes.js";
-import { refusal } from "../../terminal/errors.js";
-import { syncPath } from "../../terminal/output/whole-file.js";
+import { formatBytes } from "../../base/quantities.ts";
+import { procLines } from "../../main/directory/volumes.ts";
+import { refusal } from "../../terminal/errors.ts";
+import { syncPath } from "../../terminal/output/whole-file.ts";
 
 /** The names in a folder; none if it is missing, or a plain file. */
 export function namesIn(folder: string): readonly string[] {

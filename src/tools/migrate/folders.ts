@@ -1,10 +1,10 @@
 /** Where a member's files are. All work happens beside its folder `member`, so a data directory may be a mount point or a link. */
 import { accessSync, constants, existsSync, lstatSync, readlinkSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { holdsStore, isOfFlatStore, MEMBER } from "../../main/directory/data-directory.js";
-import { mountsIn } from "../../main/directory/volumes.js";
-import { reasonOf, refusal } from "../../terminal/errors.js";
-import { namesIn } from "./files.js";
+import { holdsStore, isOfFlatStore, MEMBER } from "../../main/directory/data-directory.ts";
+import { mountsIn } from "../../main/directory/volumes.ts";
+import { reasonOf, refusal } from "../../terminal/errors.ts";
+import { namesIn } from "./files.ts";
 
 export class Folders {
   readonly dataDir: string;

@@ -3,11 +3,11 @@
  * lease with an id that the others can work out. Unlike a key, that makes no revision and wakes no watcher.
  */
 import { createHash } from "node:crypto";
-import type { Caller } from "../../client/calls/caller.js";
-import { hasCode } from "../../client/checks.js";
-import { Lease } from "../../client/wire/etcd.js";
-import { warn } from "../../terminal/output/print.js";
-import type { Peer, Roster } from "./task.js";
+import type { Caller } from "../../client/calls/caller.ts";
+import { hasCode } from "../../client/checks.ts";
+import { Lease } from "../../client/wire/etcd.ts";
+import { warn } from "../../terminal/output/print.ts";
+import type { Peer, Roster } from "./task.ts";
 
 /** How long a check counts. */
 const MARK_SECONDS = 3600;

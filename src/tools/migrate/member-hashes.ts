@@ -2,15 +2,15 @@
  * Compares the hash of this member with those of the others, as etcd's own checks for corruption do. Those may run only hours after the
  * move, and then stop all writes.
  */
-import type { Caller } from "../../client/calls/caller.js";
-import { hasCode } from "../../client/checks.js";
-import { StoreError } from "../../client/error.js";
-import { refusal } from "../../terminal/errors.js";
-import { printable } from "../../terminal/output/text.js";
-import { Upkeep } from "../common/wire.js";
-import { revisionOf } from "../compare/inventory.js";
-import { reach, type Source } from "./cluster.js";
-import type { Peer } from "./task.js";
+import type { Caller } from "../../client/calls/caller.ts";
+import { hasCode } from "../../client/checks.ts";
+import { StoreError } from "../../client/error.ts";
+import { refusal } from "../../terminal/errors.ts";
+import { printable } from "../../terminal/output/text.ts";
+import { Upkeep } from "../common/wire.ts";
+import { revisionOf } from "../compare/inventory.ts";
+import { reach, type Source } from "./cluster.ts";
+import type { Peer } from "./task.ts";
 
 /** Two hashes can be compared only if they cover the same `revisions`. */
 type Hash = { readonly hash: number; readonly revisions: string };

@@ -1,20 +1,20 @@
 /** The member that is moved: its old service, its new one, and its files. */
 import { existsSync, realpathSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { messageOf } from "../../client/checks.js";
-import { SECRET_VARIABLE } from "../../main/settings/secret-file.js";
-import { SETTINGS, variableOf } from "../../main/settings/settings.js";
-import { etcdFlags, etcdVariables } from "../../main/settings/sources/etcd/given.js";
-import { shellWord } from "../../terminal/as-typed.js";
-import { badArgument } from "../../terminal/errors.js";
-import { type Environment, type Flags, textFlag } from "../../terminal/flags.js";
-import { readPath } from "../../terminal/input/path.js";
-import { warn } from "../../terminal/output/print.js";
-import { namesIn } from "./files.js";
-import { Folders } from "./folders.js";
-import { Move, type Plan } from "./move.js";
-import { dataDirsOf, type RunningServer, serverWith, sharesPath, type User } from "./running-server.js";
-import { etcdFileOf, type Reading, readAs, type Service, type Start, type StoreName } from "./service.js";
+import { messageOf } from "../../client/checks.ts";
+import { SECRET_VARIABLE } from "../../main/settings/secret-file.ts";
+import { SETTINGS, variableOf } from "../../main/settings/settings.ts";
+import { etcdFlags, etcdVariables } from "../../main/settings/sources/etcd/given.ts";
+import { shellWord } from "../../terminal/as-typed.ts";
+import { badArgument } from "../../terminal/errors.ts";
+import { type Environment, type Flags, textFlag } from "../../terminal/flags.ts";
+import { readPath } from "../../terminal/input/path.ts";
+import { warn } from "../../terminal/output/print.ts";
+import { namesIn } from "./files.ts";
+import { Folders } from "./folders.ts";
+import { Move, type Plan } from "./move.ts";
+import { dataDirsOf, type RunningServer, serverWith, sharesPath, type User } from "./running-server.ts";
+import { etcdFileOf, type Reading, readAs, type Service, type Start, type StoreName } from "./service.ts";
 
 /** The reading is that of the new service. */
 export type Member = Reading & {

@@ -11,15 +11,15 @@
 
 import { closeSync, constants, copyFileSync, existsSync, fstatSync, lstatSync, openSync } from "node:fs";
 import { basename, join } from "node:path";
-import type { Summary } from "../../core/offline/state-summary.js";
-import { holdsStore, isOfFlatStore, MEMBER, SWITCHING } from "../../main/directory/data-directory.js";
-import { refusal } from "../../terminal/errors.js";
-import { readInput } from "../../terminal/input/file.js";
-import { syncPath, writeWholeSync } from "../../terminal/output/whole-file.js";
-import { makeFolder, moveAll, namesIn, remove } from "./files.js";
-import { databaseIn, type Folders } from "./folders.js";
-import type { User } from "./running-server.js";
-import type { Service, Start, StoreName } from "./service.js";
+import type { Summary } from "../../core/offline/state-summary.ts";
+import { holdsStore, isOfFlatStore, MEMBER, SWITCHING } from "../../main/directory/data-directory.ts";
+import { refusal } from "../../terminal/errors.ts";
+import { readInput } from "../../terminal/input/file.ts";
+import { syncPath, writeWholeSync } from "../../terminal/output/whole-file.ts";
+import { makeFolder, moveAll, namesIn, remove } from "./files.ts";
+import { databaseIn, type Folders } from "./folders.ts";
+import type { User } from "./running-server.ts";
+import type { Service, Start, StoreName } from "./service.ts";
 
 /** What this member of the old store holds, and what the new files do. */
 export type Converted = { readonly own: Summary; readonly made: Summary };

@@ -1,7 +1,7 @@
 /** Finds the servers that run on this machine, and how they were started. Only Linux tells, and only to their user and to root. */
 import { readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import type { StoreName } from "./service.js";
+import type { StoreName } from "./service.ts";
 
 export type User = { readonly uid: number; readonly gid: number; readonly groups?: readonly number[] };
 

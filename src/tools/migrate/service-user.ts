@@ -6,9 +6,9 @@ import { spawnSync } from "node:child_process";
 import { constants, existsSync, lstatSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
-import { refusal } from "../../terminal/errors.js";
-import { checkAccess } from "./folders.js";
-import type { Member } from "./member.js";
+import { refusal } from "../../terminal/errors.ts";
+import { checkAccess } from "./folders.ts";
+import type { Member } from "./member.ts";
 
 const ROOT = 0;
 

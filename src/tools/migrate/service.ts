@@ -1,20 +1,20 @@
 /** What each store makes of the same flags and variables. It must never use a setting for a store that does not read it. */
 import { existsSync, realpathSync } from "node:fs";
 import { resolve } from "node:path";
-import { isWildcard, joinAddress, socketPathOf, urlOf } from "../../base/address.js";
-import type { ListenAddress, ServerConfig } from "../../core/server/terms/config.js";
-import { clientListeners } from "../../main/listeners.js";
-import { readVersion } from "../../main/package.js";
-import { SettingError } from "../../main/settings/raw-settings.js";
-import { resolveServerConfig } from "../../main/settings/server-config.js";
-import { ETCD_FLAGS } from "../../main/settings/sources/etcd/flags.js";
-import { etcdFlags, etcdVariables, type Given, itemsOf } from "../../main/settings/sources/etcd/given.js";
-import { etcdTranslator } from "../../main/settings/sources/etcd/translate.js";
-import { readConfigFile } from "../../main/settings/sources/files.js";
-import { readSources } from "../../main/settings/sources/read-sources.js";
-import { YAML_READERS } from "../../main/settings/sources/yaml.js";
-import { type Flags, textFlag, variable } from "../../terminal/flags.js";
-import { warn } from "../../terminal/output/print.js";
+import { isWildcard, joinAddress, socketPathOf, urlOf } from "../../base/address.ts";
+import type { ListenAddress, ServerConfig } from "../../core/server/terms/config.ts";
+import { clientListeners } from "../../main/listeners.ts";
+import { readVersion } from "../../main/package.ts";
+import { SettingError } from "../../main/settings/raw-settings.ts";
+import { resolveServerConfig } from "../../main/settings/server-config.ts";
+import { ETCD_FLAGS } from "../../main/settings/sources/etcd/flags.ts";
+import { etcdFlags, etcdVariables, type Given, itemsOf } from "../../main/settings/sources/etcd/given.ts";
+import { etcdTranslator } from "../../main/settings/sources/etcd/translate.ts";
+import { readConfigFile } from "../../main/settings/sources/files.ts";
+import { readSources } from "../../main/settings/sources/read-sources.ts";
+import { YAML_READERS } from "../../main/settings/sources/yaml.ts";
+import { type Flags, textFlag, variable } from "../../terminal/flags.ts";
+import { warn } from "../../terminal/output/print.ts";
 
 export type StoreName = "etcd" | "Synod";
 

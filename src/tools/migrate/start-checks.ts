@@ -3,19 +3,19 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
-import { splitAddress } from "../../base/address.js";
-import { messageOf } from "../../client/checks.js";
-import type { ServerConfig } from "../../core/server/terms/config.js";
-import { SILENT_LOGGER } from "../../core/server/terms/logger.js";
-import { openSocket } from "../../grpc/tls/client.js";
-import { SECRET_BYTES } from "../../grpc/tls/secret.js";
-import { NodeRandom } from "../../main/adapters/node-random.js";
-import { usualSecretFile } from "../../main/settings/secret-file.js";
-import { Credentials } from "../../main/tls/credentials.js";
-import { openUserParts } from "../../main/user-parts.js";
-import { refusal } from "../../terminal/errors.js";
-import { warn } from "../../terminal/output/print.js";
-import { OPERATOR_UID } from "./service-user.js";
+import { splitAddress } from "../../base/address.ts";
+import { messageOf } from "../../client/checks.ts";
+import type { ServerConfig } from "../../core/server/terms/config.ts";
+import { SILENT_LOGGER } from "../../core/server/terms/logger.ts";
+import { openSocket } from "../../grpc/tls/client.ts";
+import { SECRET_BYTES } from "../../grpc/tls/secret.ts";
+import { NodeRandom } from "../../main/adapters/node-random.ts";
+import { usualSecretFile } from "../../main/settings/secret-file.ts";
+import { Credentials } from "../../main/tls/credentials.ts";
+import { openUserParts } from "../../main/user-parts.ts";
+import { refusal } from "../../terminal/errors.ts";
+import { warn } from "../../terminal/output/print.ts";
+import { OPERATOR_UID } from "./service-user.ts";
 
 /** A server would make a missing secret, and its self-signed certificate. This must not. */
 function credentialsOf(config: ServerConfig, readsSecret: boolean): Credentials {

@@ -6,22 +6,22 @@
  * stopped.ts has the argument for a Synod that does not run.
  */
 import { rmdirSync } from "node:fs";
-import { NodeFileSystem } from "../../main/adapters/node-file-system.js";
-import { asTyped, shellWord } from "../../terminal/as-typed.js";
-import { badArgument, EXIT, refusal } from "../../terminal/errors.js";
-import { type Flags, isSet, oneOf, textFlag } from "../../terminal/flags.js";
-import { print } from "../../terminal/output/print.js";
-import { told } from "../common/file-work.js";
-import { connectionTo, withServiceSecret } from "./cluster.js";
-import { check, copy, verify } from "./copying.js";
-import { acceptedIn } from "./differences.js";
-import { ETCD } from "./etcd.js";
-import { makeFolder, namesIn } from "./files.js";
-import { type Member, type Request, readMember } from "./member.js";
-import { Move } from "./move.js";
-import { becomeServiceUser } from "./service-user.js";
-import { switchOver, undo } from "./switching.js";
-import { SYNOD } from "./synod.js";
+import { NodeFileSystem } from "../../main/adapters/node-file-system.ts";
+import { asTyped, shellWord } from "../../terminal/as-typed.ts";
+import { badArgument, EXIT, refusal } from "../../terminal/errors.ts";
+import { type Flags, isSet, oneOf, textFlag } from "../../terminal/flags.ts";
+import { print } from "../../terminal/output/print.ts";
+import { told } from "../common/file-work.ts";
+import { connectionTo, withServiceSecret } from "./cluster.ts";
+import { check, copy, verify } from "./copying.ts";
+import { acceptedIn } from "./differences.ts";
+import { ETCD } from "./etcd.ts";
+import { makeFolder, namesIn } from "./files.ts";
+import { type Member, type Request, readMember } from "./member.ts";
+import { Move } from "./move.ts";
+import { becomeServiceUser } from "./service-user.ts";
+import { switchOver, undo } from "./switching.ts";
+import { SYNOD } from "./synod.ts";
 
 const STEPS = { check, copy, switch: switchOver, verify, undo };
 const LOSSES: readonly string[] = ["lost-quorum", "later-writes"];

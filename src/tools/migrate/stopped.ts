@@ -11,30 +11,30 @@
  */
 import { writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { memberIdOf } from "../../api/etcd/header.js";
-import { urlOf } from "../../base/address.js";
-import { idOf } from "../../client/wire/keys.js";
-import type { KvStore } from "../../core/kv/kv-store.js";
-import { mergeDirectories, RecoveryRefused } from "../../core/offline/forced-recovery.js";
-import type { Merged } from "../../core/offline/merge.js";
-import { summaryOfStore } from "../../core/offline/state-summary.js";
-import { stampOf } from "../../core/offline/stopped-state.js";
-import { type ReadDirectory, readDirectory } from "../../core/storage/directory/read-directory.js";
-import { NodeFileSystem } from "../../main/adapters/node-file-system.js";
-import { findStore } from "../../main/directory/data-directory.js";
-import { refusal } from "../../terminal/errors.js";
-import { readPath } from "../../terminal/input/path.js";
-import { warn } from "../../terminal/output/print.js";
-import { progressLine } from "../../terminal/output/progress.js";
-import { snapshotOf } from "../archive/read/extract.js";
-import { hexId, type Inventory, type Item, itemOf, saveInventory } from "../compare/inventory.js";
-import { checkNoneServes, checkOwnAddress } from "./cluster.js";
-import { checkDifferences } from "./comparing.js";
-import { buildFrom, describe, keepCopy } from "./convert.js";
-import type { Difference } from "./differences.js";
-import { checkSpace, makeFolder, remove } from "./files.js";
-import { type Member, planOf } from "./member.js";
-import type { Peer, Roster, Task } from "./task.js";
+import { memberIdOf } from "../../api/etcd/header.ts";
+import { urlOf } from "../../base/address.ts";
+import { idOf } from "../../client/wire/keys.ts";
+import type { KvStore } from "../../core/kv/kv-store.ts";
+import { mergeDirectories, RecoveryRefused } from "../../core/offline/forced-recovery.ts";
+import type { Merged } from "../../core/offline/merge.ts";
+import { summaryOfStore } from "../../core/offline/state-summary.ts";
+import { stampOf } from "../../core/offline/stopped-state.ts";
+import { type ReadDirectory, readDirectory } from "../../core/storage/directory/read-directory.ts";
+import { NodeFileSystem } from "../../main/adapters/node-file-system.ts";
+import { findStore } from "../../main/directory/data-directory.ts";
+import { refusal } from "../../terminal/errors.ts";
+import { readPath } from "../../terminal/input/path.ts";
+import { warn } from "../../terminal/output/print.ts";
+import { progressLine } from "../../terminal/output/progress.ts";
+import { snapshotOf } from "../archive/read/extract.ts";
+import { hexId, type Inventory, type Item, itemOf, saveInventory } from "../compare/inventory.ts";
+import { checkNoneServes, checkOwnAddress } from "./cluster.ts";
+import { checkDifferences } from "./comparing.ts";
+import { buildFrom, describe, keepCopy } from "./convert.ts";
+import type { Difference } from "./differences.ts";
+import { checkSpace, makeFolder, remove } from "./files.ts";
+import { type Member, planOf } from "./member.ts";
+import type { Peer, Roster, Task } from "./task.ts";
 
 /** The directories of --from. */
 export function othersOf({ flags }: Member): readonly string[] {

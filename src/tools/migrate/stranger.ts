@@ -5,14 +5,14 @@
 import { request } from "node:http";
 import { type RequestOptions, request as requestByTls } from "node:https";
 import { text } from "node:stream/consumers";
-import { socketPathOf, splitAddress, urlOf } from "../../base/address.js";
-import { Caller } from "../../client/calls/caller.js";
-import { messageOf } from "../../client/checks.js";
-import { KV } from "../../client/wire/etcd.js";
-import type { ConnectionOptions } from "../common/connect/options.js";
-import { knock } from "../mirror/ports.js";
-import type { Difference } from "./differences.js";
-import type { Demand, Service } from "./service.js";
+import { socketPathOf, splitAddress, urlOf } from "../../base/address.ts";
+import { Caller } from "../../client/calls/caller.ts";
+import { messageOf } from "../../client/checks.ts";
+import { KV } from "../../client/wire/etcd.ts";
+import type { ConnectionOptions } from "../common/connect/options.ts";
+import { knock } from "../mirror/ports.ts";
+import type { Difference } from "./differences.ts";
+import type { Demand, Service } from "./service.ts";
 
 /** Each demand admits fewer callers than the one before it. */
 const DEMANDS: readonly Demand[] = ["plain text", "TLS", "a client certificate"];

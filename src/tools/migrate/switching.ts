@@ -1,13 +1,13 @@
 /** The steps that work on the files of a stopped server: `switch` and `undo`. */
 import { existsSync } from "node:fs";
-import { messageOf } from "../../client/checks.js";
-import { asTyped, shellWord } from "../../terminal/as-typed.js";
-import { refusal } from "../../terminal/errors.js";
-import { checkNoneServes, liftCommand, takenAddress } from "./cluster.js";
-import { checkDifferences } from "./comparing.js";
-import { refuseUnaccepted } from "./differences.js";
-import type { Member } from "./member.js";
-import type { Store, Task } from "./task.js";
+import { messageOf } from "../../client/checks.ts";
+import { asTyped, shellWord } from "../../terminal/as-typed.ts";
+import { refusal } from "../../terminal/errors.ts";
+import { checkNoneServes, liftCommand, takenAddress } from "./cluster.ts";
+import { checkDifferences } from "./comparing.ts";
+import { refuseUnaccepted } from "./differences.ts";
+import type { Member } from "./member.ts";
+import type { Store, Task } from "./task.ts";
 
 /** Puts the copy in place, if it is still the old store's last state. */
 export async function switchOver(task: Task): Promise<readonly string[]> {

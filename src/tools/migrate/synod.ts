@@ -1,25 +1,25 @@
 /** Synod's part in a move. */
 import { existsSync, realpathSync } from "node:fs";
-import { formatBytes } from "../../base/quantities.js";
-import { canShrink, type QuorumSettings } from "../../base/shrinking.js";
-import type { KvStore } from "../../core/kv/kv-store.js";
-import { differenceOf, summaryOfStore } from "../../core/offline/state-summary.js";
-import { lastStateOf, stampOf } from "../../core/offline/stopped-state.js";
-import type { DirectoryLock } from "../../core/ports/file.js";
-import { dataBytesWithin, historyBytesWithin } from "../../core/server/terms/memory.js";
-import { readDirectory } from "../../core/storage/directory/read-directory.js";
-import { freeMemoryBytes } from "../../grpc/machine-memory.js";
-import { NodeFileSystem } from "../../main/adapters/node-file-system.js";
-import { restoreAsFounder } from "../../main/files/last-resort.js";
-import { reasonOf, refusal } from "../../terminal/errors.js";
-import { warn } from "../../terminal/output/print.js";
-import { progressLine } from "../../terminal/output/progress.js";
-import { AdminClient } from "../common/admin-client.js";
-import type { ConnectionOptions } from "../common/connect/options.js";
-import type { Difference } from "./differences.js";
-import type { Member } from "./member.js";
-import { checkNamedFiles, checkPeerCertificate, checkSecret } from "./start-checks.js";
-import type { Store } from "./task.js";
+import { formatBytes } from "../../base/quantities.ts";
+import { canShrink, type QuorumSettings } from "../../base/shrinking.ts";
+import type { KvStore } from "../../core/kv/kv-store.ts";
+import { differenceOf, summaryOfStore } from "../../core/offline/state-summary.ts";
+import { lastStateOf, stampOf } from "../../core/offline/stopped-state.ts";
+import type { DirectoryLock } from "../../core/ports/file.ts";
+import { dataBytesWithin, historyBytesWithin } from "../../core/server/terms/memory.ts";
+import { readDirectory } from "../../core/storage/directory/read-directory.ts";
+import { freeMemoryBytes } from "../../grpc/machine-memory.ts";
+import { NodeFileSystem } from "../../main/adapters/node-file-system.ts";
+import { restoreAsFounder } from "../../main/files/last-resort.ts";
+import { reasonOf, refusal } from "../../terminal/errors.ts";
+import { warn } from "../../terminal/output/print.ts";
+import { progressLine } from "../../terminal/output/progress.ts";
+import { AdminClient } from "../common/admin-client.ts";
+import type { ConnectionOptions } from "../common/connect/options.ts";
+import type { Difference } from "./differences.ts";
+import type { Member } from "./member.ts";
+import { checkNamedFiles, checkPeerCertificate, checkSecret } from "./start-checks.ts";
+import type { Store } from "./task.ts";
 
 /** For reading a directory whose lock the step holds already. */
 class LockedFileSystem extends NodeFileSystem {

@@ -1,11 +1,11 @@
 /** What a step works with, and what the two stores each contribute to a move. */
 
-import type { Summary } from "../../core/offline/state-summary.js";
-import type { ConnectionOptions } from "../common/connect/options.js";
-import type { Difference } from "./differences.js";
-import type { Member } from "./member.js";
-import type { Copy, Move } from "./move.js";
-import type { StoreName } from "./service.js";
+import type { Summary } from "../../core/offline/state-summary.ts";
+import type { ConnectionOptions } from "../common/connect/options.ts";
+import type { Difference } from "./differences.ts";
+import type { Member } from "./member.ts";
+import type { Copy, Move } from "./move.ts";
+import type { StoreName } from "./service.ts";
 
 /** A member of the old cluster. `address` is the one for peers. */
 export type Peer = { readonly id: bigint; readonly name: string; readonly address: string; readonly clientUrls: readonly string[] };

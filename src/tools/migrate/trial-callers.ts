@@ -3,15 +3,15 @@
  * caller that must be admitted, and for each restriction one that differs from it only in what must keep it out.
  */
 import { generateKeyPairSync } from "node:crypto";
-import { asksForTls } from "../../base/address.js";
-import type { CertificateFiles } from "../../core/server/terms/config.js";
-import { CLIENT_SETTINGS, readCertificates } from "../../main/tls/certificate-files.js";
-import { type Authority, type Subject, sign } from "../../main/tls/x509.js";
-import { warn } from "../../terminal/output/print.js";
-import type { Member } from "./member.js";
-import type { Service } from "./service.js";
-import { type Target, takesGrpc, takesHttp, takesJson } from "./stranger.js";
-import type { TrialSettings } from "./trial-settings.js";
+import { asksForTls } from "../../base/address.ts";
+import type { CertificateFiles } from "../../core/server/terms/config.ts";
+import { CLIENT_SETTINGS, readCertificates } from "../../main/tls/certificate-files.ts";
+import { type Authority, type Subject, sign } from "../../main/tls/x509.ts";
+import { warn } from "../../terminal/output/print.ts";
+import type { Member } from "./member.ts";
+import type { Service } from "./service.ts";
+import { type Target, takesGrpc, takesHttp, takesJson } from "./stranger.ts";
+import type { TrialSettings } from "./trial-settings.ts";
 
 const DAY_MS = 86_400_000;
 const UNLISTED = "unlisted.invalid";

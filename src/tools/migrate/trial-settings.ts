@@ -7,15 +7,15 @@ import { accessSync, constants, existsSync, mkdtempSync, writeFileSync } from "n
 import { isIP } from "node:net";
 import { basename, dirname, join, resolve } from "node:path";
 import { parseAllDocuments, stringify } from "yaml";
-import { ETCD_FLAGS, spellingsOf } from "../../main/settings/sources/etcd/flags.js";
-import { FreePorts } from "../../main/settings/sources/etcd/free-ports.js";
-import { variableOf } from "../../main/settings/sources/etcd/given.js";
-import { readConfigFile } from "../../main/settings/sources/files.js";
-import { refusal } from "../../terminal/errors.js";
-import { camelCase } from "../../terminal/flags.js";
-import { readInput } from "../../terminal/input/file.js";
-import type { Member } from "./member.js";
-import { etcdFileOf } from "./service.js";
+import { ETCD_FLAGS, spellingsOf } from "../../main/settings/sources/etcd/flags.ts";
+import { FreePorts } from "../../main/settings/sources/etcd/free-ports.ts";
+import { variableOf } from "../../main/settings/sources/etcd/given.ts";
+import { readConfigFile } from "../../main/settings/sources/files.ts";
+import { refusal } from "../../terminal/errors.ts";
+import { camelCase } from "../../terminal/flags.ts";
+import { readInput } from "../../terminal/input/file.ts";
+import type { Member } from "./member.ts";
+import { etcdFileOf } from "./service.ts";
 
 /** Values by the names of their flags. Those of a file have YAML's types. */
 type Values = Readonly<Record<string, unknown>>;

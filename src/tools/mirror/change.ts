@@ -1,8 +1,8 @@
 /** One revision of the source in memory. A single deletion may have millions of events, so they stay encoded. */
 import { createHash } from "node:crypto";
-import { EVENT_TYPE, Event, KeyValue } from "../../client/wire/etcd.js";
-import { decode, encode } from "../../client/wire/protobuf.js";
-import type { RevisionSlice } from "../common/follow/cluster.js";
+import { EVENT_TYPE, Event, KeyValue } from "../../client/wire/etcd.ts";
+import { decode, encode } from "../../client/wire/protobuf.ts";
+import type { RevisionSlice } from "../common/follow/cluster.ts";
 
 /** About the memory of a revision, and of a decoded put, without their bytes. */
 const OBJECT_BYTES = 500;

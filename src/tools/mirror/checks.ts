@@ -1,17 +1,17 @@
 /** The comparisons of an exact mirror's two stores. Each throws its stop. */
-import { FENCE_ID } from "../../base/fence.js";
-import { hasCode } from "../../client/checks.js";
-import { KV } from "../../client/wire/etcd.js";
-import { FIRST_KEY, idOf } from "../../client/wire/keys.js";
-import { printable, textOf } from "../../terminal/output/text.js";
-import { isSameCluster } from "../common/connect/destination.js";
-import { UNKNOWN_USERS } from "../common/follow/cluster.js";
-import { ALARM_TYPES, Roles, Upkeep, Users } from "../common/wire.js";
-import { differenceOf, paired } from "../compare/differences.js";
-import { itemsOf } from "../compare/inventory.js";
-import { type Mirror, pause } from "./mirror.js";
-import type { Side } from "./side.js";
-import { stop } from "./stops.js";
+import { FENCE_ID } from "../../base/fence.ts";
+import { hasCode } from "../../client/checks.ts";
+import { KV } from "../../client/wire/etcd.ts";
+import { FIRST_KEY, idOf } from "../../client/wire/keys.ts";
+import { printable, textOf } from "../../terminal/output/text.ts";
+import { isSameCluster } from "../common/connect/destination.ts";
+import { UNKNOWN_USERS } from "../common/follow/cluster.ts";
+import { ALARM_TYPES, Roles, Upkeep, Users } from "../common/wire.ts";
+import { differenceOf, paired } from "../compare/differences.ts";
+import { itemsOf } from "../compare/inventory.ts";
+import { type Mirror, pause } from "./mirror.ts";
+import type { Side } from "./side.ts";
+import { stop } from "./stops.ts";
 
 /** A paced comparison rests after this many keys, so it reads at most 10,000 a second. */
 const REST = { keys: 200, ms: 20 };

@@ -1,7 +1,7 @@
 /** What a mirror without --exact writes for each key. It leaves out keys with a lease: a copied lock would outlive its holder. */
-import { EVENT_TYPE, type Event, type KeyValue } from "../../client/wire/etcd.js";
-import { idOf } from "../../client/wire/keys.js";
-import { note } from "../../terminal/output/print.js";
+import { EVENT_TYPE, type Event, type KeyValue } from "../../client/wire/etcd.ts";
+import { idOf } from "../../client/wire/keys.ts";
+import { note } from "../../terminal/output/print.ts";
 
 /** Without a value, the key is deleted. */
 export type Write = { readonly key: Uint8Array; readonly value?: Uint8Array };

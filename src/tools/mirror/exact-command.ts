@@ -1,21 +1,21 @@
 /** `make-mirror --exact`: its flags, signals and metrics. */
-import { asksForTls, splitAddresses } from "../../base/address.js";
-import { Caller } from "../../client/calls/caller.js";
-import { keepAlive } from "../../client/waiting.js";
-import { badArgument, CliError } from "../../terminal/errors.js";
-import { camelCase, parseTimeout, textFlag } from "../../terminal/flags.js";
-import { note, print } from "../../terminal/output/print.js";
-import { interruption } from "../../terminal/signals.js";
-import { destinationLookup, destinationOptions } from "../common/connect/destination.js";
-import { flagsAgain } from "../common/connect/flags-again.js";
-import { type ConnectionOptions, flagLookup, type Lookup, settingLookup } from "../common/connect/options.js";
-import { serveMetrics } from "../common/follow/metrics.js";
-import type { Job } from "../common/job.js";
-import { mirrorExactly } from "./exact.js";
-import { PACE } from "./mirror.js";
-import { realPorts } from "./ports.js";
-import { mirrorMetrics, newMirrorStatus } from "./status.js";
-import { LIFT_SOURCE, LIFT_TARGET } from "./stops.js";
+import { asksForTls, splitAddresses } from "../../base/address.ts";
+import { Caller } from "../../client/calls/caller.ts";
+import { keepAlive } from "../../client/waiting.ts";
+import { badArgument, CliError } from "../../terminal/errors.ts";
+import { camelCase, parseTimeout, textFlag } from "../../terminal/flags.ts";
+import { note, print } from "../../terminal/output/print.ts";
+import { interruption } from "../../terminal/signals.ts";
+import { destinationLookup, destinationOptions } from "../common/connect/destination.ts";
+import { flagsAgain } from "../common/connect/flags-again.ts";
+import { type ConnectionOptions, flagLookup, type Lookup, settingLookup } from "../common/connect/options.ts";
+import { serveMetrics } from "../common/follow/metrics.ts";
+import type { Job } from "../common/job.ts";
+import { mirrorExactly } from "./exact.ts";
+import { PACE } from "./mirror.ts";
+import { realPorts } from "./ports.ts";
+import { mirrorMetrics, newMirrorStatus } from "./status.ts";
+import { LIFT_SOURCE, LIFT_TARGET } from "./stops.ts";
 
 const PLAIN_FLAGS = ["prefix", "dest-prefix", "no-dest-prefix", "rev", "max-txn-ops", "dry-run"];
 

@@ -3,22 +3,22 @@
  * revisions. This file has the steps of a move in their order, and what runs beside them.
  */
 
-import { counted } from "../../base/quantities.js";
-import { hasCode } from "../../client/checks.js";
-import { linkedTo, NEVER, within } from "../../client/waiting.js";
-import { KV, Maintenance } from "../../client/wire/etcd.js";
-import { revisionOf } from "../compare/inventory.js";
-import { checkAlarms, checkApart, checkAtFence, checkTargetRevision, compareKeys, pinUsers } from "./checks.js";
-import { Feed } from "./feed.js";
-import { Handover } from "./handover.js";
-import { Leases, type LeaseTimes, readLeases } from "./leases.js";
-import { Lookout } from "./lookout.js";
-import { CHECK_MS, every, type Mirror, pause, until } from "./mirror.js";
-import type { Ports, StorePort } from "./ports.js";
-import { Side } from "./side.js";
-import { standingOf, statusLine } from "./status.js";
-import { LATER_REMEDIES, REMEDIES, stop } from "./stops.js";
-import { Writer } from "./writer.js";
+import { counted } from "../../base/quantities.ts";
+import { hasCode } from "../../client/checks.ts";
+import { linkedTo, NEVER, within } from "../../client/waiting.ts";
+import { KV, Maintenance } from "../../client/wire/etcd.ts";
+import { revisionOf } from "../compare/inventory.ts";
+import { checkAlarms, checkApart, checkAtFence, checkTargetRevision, compareKeys, pinUsers } from "./checks.ts";
+import { Feed } from "./feed.ts";
+import { Handover } from "./handover.ts";
+import { Leases, type LeaseTimes, readLeases } from "./leases.ts";
+import { Lookout } from "./lookout.ts";
+import { CHECK_MS, every, type Mirror, pause, until } from "./mirror.ts";
+import type { Ports, StorePort } from "./ports.ts";
+import { Side } from "./side.ts";
+import { standingOf, statusLine } from "./status.ts";
+import { LATER_REMEDIES, REMEDIES, stop } from "./stops.ts";
+import { Writer } from "./writer.ts";
 
 const REPORT_MS = 5000;
 /** In revisions. */

@@ -1,13 +1,13 @@
 /** Reads the source's revisions, from any of its servers. It must never skip one, nor join two histories. */
-import { StoreError } from "../../client/error.js";
-import { linkedTo } from "../../client/waiting.js";
-import { type Event, type KeyValue, KV } from "../../client/wire/etcd.js";
-import { FIRST_KEY } from "../../client/wire/keys.js";
-import { type Source, whileAlive } from "../common/follow/cluster.js";
-import { UnbrokenWatch } from "../common/follow/unbroken-watch.js";
-import { type Change, ChangeBuilder, isPut } from "./change.js";
-import { CHECK_MS, every, GLANCE_MS, type Mirror, pause } from "./mirror.js";
-import { stop } from "./stops.js";
+import { StoreError } from "../../client/error.ts";
+import { linkedTo } from "../../client/waiting.ts";
+import { type Event, type KeyValue, KV } from "../../client/wire/etcd.ts";
+import { FIRST_KEY } from "../../client/wire/keys.ts";
+import { type Source, whileAlive } from "../common/follow/cluster.ts";
+import { UnbrokenWatch } from "../common/follow/unbroken-watch.ts";
+import { type Change, ChangeBuilder, isPut } from "./change.ts";
+import { CHECK_MS, every, GLANCE_MS, type Mirror, pause } from "./mirror.ts";
+import { stop } from "./stops.ts";
 
 /** A longer backlog stays in the source. */
 const PENDING_BYTES_MAX = 32 * 1024 * 1024;

@@ -1,13 +1,13 @@
 /** Raises, reads and lifts the fence of an etcd or a Synod. It prints nothing, and must never call a store fenced that takes writes. */
-import { FENCE_ID } from "../../base/fence.js";
-import { hasServerCode } from "../../client/calls/call-error.js";
-import type { Caller } from "../../client/calls/caller.js";
-import { hasCode } from "../../client/checks.js";
-import { KV, Lease, Maintenance } from "../../client/wire/etcd.js";
-import { FIRST_KEY } from "../../client/wire/keys.js";
-import { CliError, EXIT } from "../../terminal/errors.js";
-import { ALARM_TYPES, Authentication, DEACTIVATE, Upkeep } from "../common/wire.js";
-import type { Calls } from "./ports.js";
+import { FENCE_ID } from "../../base/fence.ts";
+import { hasServerCode } from "../../client/calls/call-error.ts";
+import type { Caller } from "../../client/calls/caller.ts";
+import { hasCode } from "../../client/checks.ts";
+import { KV, Lease, Maintenance } from "../../client/wire/etcd.ts";
+import { FIRST_KEY } from "../../client/wire/keys.ts";
+import { CliError, EXIT } from "../../terminal/errors.ts";
+import { ALARM_TYPES, Authentication, DEACTIVATE, Upkeep } from "../common/wire.ts";
+import type { Calls } from "./ports.ts";
 
 const FENCE = { memberID: FENCE_ID, alarm: ALARM_TYPES.indexOf("CORRUPT") };
 const ACTIVATE = 1;

@@ -1,11 +1,11 @@
 /** The end of a move: notices the source's fence, sees that it holds, and waits until every old server has stopped. */
-import { Maintenance } from "../../client/wire/etcd.js";
-import type { Feed } from "./feed.js";
-import { readFence } from "./fence.js";
-import type { Leases } from "./leases.js";
-import { CHECK_MS, every, GLANCE_MS, type Mirror, pause } from "./mirror.js";
-import { describe, findServers, lookAt, type OldServer, type Sighting } from "./old-servers.js";
-import { stop } from "./stops.js";
+import { Maintenance } from "../../client/wire/etcd.ts";
+import type { Feed } from "./feed.ts";
+import { readFence } from "./fence.ts";
+import type { Leases } from "./leases.ts";
+import { CHECK_MS, every, GLANCE_MS, type Mirror, pause } from "./mirror.ts";
+import { describe, findServers, lookAt, type OldServer, type Sighting } from "./old-servers.ts";
+import { stop } from "./stops.ts";
 
 const FENCED_CHECK_MS = 250;
 const REPORT_MS = 3000;

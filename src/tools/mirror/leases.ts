@@ -1,15 +1,15 @@
 /** Gives the target the source's leases, which make no events, and renews them all: an expiry there would make a revision. */
 
-import { hasServerCode } from "../../client/calls/call-error.js";
-import { hasCode } from "../../client/checks.js";
-import { Lease } from "../../client/wire/etcd.js";
-import { LEASE_CALLS_MAX } from "../common/follow/cluster.js";
-import { inGroups } from "../common/in-groups.js";
-import { hexId } from "../compare/inventory.js";
-import type { Change } from "./change.js";
-import { type Mirror, pause } from "./mirror.js";
-import type { Side } from "./side.js";
-import { LATER_REMEDIES, stop } from "./stops.js";
+import { hasServerCode } from "../../client/calls/call-error.ts";
+import { hasCode } from "../../client/checks.ts";
+import { Lease } from "../../client/wire/etcd.ts";
+import { LEASE_CALLS_MAX } from "../common/follow/cluster.ts";
+import { inGroups } from "../common/in-groups.ts";
+import { hexId } from "../compare/inventory.ts";
+import type { Change } from "./change.ts";
+import { type Mirror, pause } from "./mirror.ts";
+import type { Side } from "./side.ts";
+import { LATER_REMEDIES, stop } from "./stops.ts";
 
 /** For a lease that had ended when the source was asked. The deletion of its keys is on its way. */
 const GONE_TTL_SECONDS = 60;

@@ -1,8 +1,8 @@
 /** Keeps looking at the old servers after they have stopped, because a service manager may start them again. */
-import type { ResponseHeader } from "../../client/wire/etcd.js";
-import { every, GLANCE_MS, type Mirror } from "./mirror.js";
-import { describe, lookAt, type OldServer } from "./old-servers.js";
-import { LATER_REMEDIES, REMEDIES, stop } from "./stops.js";
+import type { ResponseHeader } from "../../client/wire/etcd.ts";
+import { every, GLANCE_MS, type Mirror } from "./mirror.ts";
+import { describe, lookAt, type OldServer } from "./old-servers.ts";
+import { LATER_REMEDIES, REMEDIES, stop } from "./stops.ts";
 
 /** Beyond the time for restarts, an address may stay unclear for this long. */
 const UNCLEAR_MS_MAX = 5000;

@@ -1,25 +1,25 @@
 /** `make-mirror`: copies keys to another cluster, then follows their changes. It must never skip a change or reorder two revisions. */
 
-import type { Caller } from "../../client/calls/caller.js";
-import { isOtherCluster } from "../../client/calls/own-cluster.js";
-import { hasCode, messageOf } from "../../client/checks.js";
-import type { StoreError } from "../../client/error.js";
-import { type Page, readPages } from "../../client/store/reads.js";
-import { insist, keepAlive, NEVER } from "../../client/waiting.js";
-import type { Event, KeyValue } from "../../client/wire/etcd.js";
-import { prefixSpan } from "../../client/wire/keys.js";
-import { badArgument, refusal } from "../../terminal/errors.js";
-import { camelCase, type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.js";
-import { type Change, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.js";
-import { note, print } from "../../terminal/output/print.js";
-import { ifStdoutFails } from "../../terminal/output/stdout.js";
-import { bytesOf, textOf } from "../../terminal/output/text.js";
-import { DESTINATION_FLAGS, destinationOf, explainAtDestination, isSameCluster } from "../common/connect/destination.js";
-import { explainRequest } from "../common/connect/failures.js";
-import { storeCommand } from "../common/job.js";
-import { batchesOf } from "../common/revert/batches.js";
-import { blindTxn } from "../common/wire.js";
-import { Copier, type Write } from "./copier.js";
+import type { Caller } from "../../client/calls/caller.ts";
+import { isOtherCluster } from "../../client/calls/own-cluster.ts";
+import { hasCode, messageOf } from "../../client/checks.ts";
+import type { StoreError } from "../../client/error.ts";
+import { type Page, readPages } from "../../client/store/reads.ts";
+import { insist, keepAlive, NEVER } from "../../client/waiting.ts";
+import type { Event, KeyValue } from "../../client/wire/etcd.ts";
+import { prefixSpan } from "../../client/wire/keys.ts";
+import { badArgument, refusal } from "../../terminal/errors.ts";
+import { camelCase, type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.ts";
+import { type Change, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.ts";
+import { note, print } from "../../terminal/output/print.ts";
+import { ifStdoutFails } from "../../terminal/output/stdout.ts";
+import { bytesOf, textOf } from "../../terminal/output/text.ts";
+import { DESTINATION_FLAGS, destinationOf, explainAtDestination, isSameCluster } from "../common/connect/destination.ts";
+import { explainRequest } from "../common/connect/failures.ts";
+import { storeCommand } from "../common/job.ts";
+import { batchesOf } from "../common/revert/batches.ts";
+import { blindTxn } from "../common/wire.ts";
+import { Copier, type Write } from "./copier.ts";
 
 /** How often the number of written keys is printed, as in etcdctl. Milliseconds. */
 const REPORT_MS = 30_000;
@@ -57,7 +57,7 @@ export const makeMirror = storeCommand({
   async run(job) {
     const { flags, caller, client } = job;
     if (isSet(flags, "exact")) {
-      return await (await import("./exact-command.js")).runExactMirror(job);
+      return await (await import("./exact-command.ts")).runExactMirror(job);
     }
     const exactOnly = ["metrics", "restart-wait"].find((name) => textFlag(flags, camelCase(name)) !== undefined);
     if (exactOnly !== undefined) {

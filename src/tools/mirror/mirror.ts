@@ -1,8 +1,8 @@
 /** What the parts of an exact mirror share. None of it outlives the process: the target's revision is the only checkpoint. */
-import { waitFor } from "../../client/waiting.js";
-import type { Ports } from "./ports.js";
-import type { Side } from "./side.js";
-import type { MirrorStatus } from "./status.js";
+import { waitFor } from "../../client/waiting.ts";
+import type { Ports } from "./ports.ts";
+import type { Side } from "./side.ts";
+import type { MirrorStatus } from "./status.ts";
 
 /** How often the mirror does what. */
 export const PACE = {

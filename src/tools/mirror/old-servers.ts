@@ -2,11 +2,11 @@
  * Tells which members of the source have stopped. Silence proves nothing, and neither does an address at which the member never answered:
  * it has stopped only if its own address now refuses connections.
  */
-import { parseAddress } from "../../base/address.js";
-import { Cluster, type ResponseHeader } from "../../client/wire/etcd.js";
-import { printable } from "../../terminal/output/text.js";
-import type { Mirror } from "./mirror.js";
-import { ANSWER_MS } from "./side.js";
+import { parseAddress } from "../../base/address.ts";
+import { Cluster, type ResponseHeader } from "../../client/wire/etcd.ts";
+import { printable } from "../../terminal/output/text.ts";
+import type { Mirror } from "./mirror.ts";
+import { ANSWER_MS } from "./side.ts";
 
 /** A firewall may drop what is sent to the port for peers. */
 const PEER_ANSWER_MS = 200;

@@ -1,10 +1,10 @@
 /** All that an exact mirror knows of the world: two stores, the network and the time. A simulation brings its own. */
 import { connect } from "node:net";
-import { socketPathOf, splitAddress } from "../../base/address.js";
-import type { Caller } from "../../client/calls/caller.js";
-import { type Clock, runtime } from "../../client/runtime.js";
-import type { SourceCluster } from "../common/follow/cluster.js";
-import { etcdCluster } from "../common/follow/etcd-cluster.js";
+import { socketPathOf, splitAddress } from "../../base/address.ts";
+import type { Caller } from "../../client/calls/caller.ts";
+import { type Clock, runtime } from "../../client/runtime.ts";
+import type { SourceCluster } from "../common/follow/cluster.ts";
+import { etcdCluster } from "../common/follow/etcd-cluster.ts";
 
 /** What the mirror uses of a `Caller`. */
 export type Calls = Pick<Caller, "read" | "write" | "writeIdempotent" | "at" | "endpoint" | "endpoints" | "hasSession"> & {

@@ -1,13 +1,13 @@
 /** Turns revisions of the source into requests that make the same revisions in the target. It writes nothing. */
-import { readPages } from "../../client/store/reads.js";
-import { exists, notWrittenAfter, writtenAt } from "../../client/wire/compares.js";
-import { type Compare, type Event, KV, Lease, RequestOp, ResponseOp, TxnRequest, TxnResponse } from "../../client/wire/etcd.js";
-import { FIRST_KEY, idOf } from "../../client/wire/keys.js";
-import { type Decoded, type Init, message, method } from "../../client/wire/protobuf.js";
-import { printable, textOf } from "../../terminal/output/text.js";
-import { type Change, type EventList, isPut } from "./change.js";
-import type { Calls } from "./ports.js";
-import { stop } from "./stops.js";
+import { readPages } from "../../client/store/reads.ts";
+import { exists, notWrittenAfter, writtenAt } from "../../client/wire/compares.ts";
+import { type Compare, type Event, KV, Lease, RequestOp, ResponseOp, TxnRequest, TxnResponse } from "../../client/wire/etcd.ts";
+import { FIRST_KEY, idOf } from "../../client/wire/keys.ts";
+import { type Decoded, type Init, message, method } from "../../client/wire/protobuf.ts";
+import { printable, textOf } from "../../terminal/output/text.ts";
+import { type Change, type EventList, isPut } from "./change.ts";
+import type { Calls } from "./ports.ts";
+import { stop } from "./stops.ts";
 
 /** The default of --max-txn-ops. */
 const OPERATIONS_MAX = 128;

@@ -1,8 +1,8 @@
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { LOOKING_UP } from "../../client/calls/line.js";
-import { StoreError } from "../../client/error.js";
-import { Side } from "./side.js";
+import { LOOKING_UP } from "../../client/calls/line.ts";
+import { StoreError } from "../../client/error.ts";
+import { Side } from "./side.ts";
 
 const LOOKUP = new StoreError("no DNS yet", { code: "connection" }, { code: LOOKING_UP });
 const TIMEOUT = new StoreError("no answer", { code: "timeout" });

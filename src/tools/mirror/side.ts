@@ -1,17 +1,17 @@
 /** The source or the target of an exact mirror. It waits out the failures that pass, and gives every other one the name of a stop. */
-import { failedBy, hasServerCode } from "../../client/calls/call-error.js";
-import type { CallOptions } from "../../client/calls/caller.js";
-import { LOOKING_UP } from "../../client/calls/line.js";
-import { hasCode, isPassing, isRefusedByAll, messageOf } from "../../client/checks.js";
-import { StoreError } from "../../client/error.js";
-import { insist, NEVER } from "../../client/waiting.js";
-import { Maintenance, type ResponseHeader } from "../../client/wire/etcd.js";
-import type { Method } from "../../client/wire/protobuf.js";
-import { isCertificateRefused } from "../common/connect/refusals.js";
-import { Compacted, type Source } from "../common/follow/cluster.js";
-import { revisionOf } from "../compare/inventory.js";
-import type { Calls, Ports, StorePort } from "./ports.js";
-import { stop } from "./stops.js";
+import { failedBy, hasServerCode } from "../../client/calls/call-error.ts";
+import type { CallOptions } from "../../client/calls/caller.ts";
+import { LOOKING_UP } from "../../client/calls/line.ts";
+import { hasCode, isPassing, isRefusedByAll, messageOf } from "../../client/checks.ts";
+import { StoreError } from "../../client/error.ts";
+import { insist, NEVER } from "../../client/waiting.ts";
+import { Maintenance, type ResponseHeader } from "../../client/wire/etcd.ts";
+import type { Method } from "../../client/wire/protobuf.ts";
+import { isCertificateRefused } from "../common/connect/refusals.ts";
+import { Compacted, type Source } from "../common/follow/cluster.ts";
+import { revisionOf } from "../compare/inventory.ts";
+import type { Calls, Ports, StorePort } from "./ports.ts";
+import { stop } from "./stops.ts";
 
 const WARN_EVERY_MS = 10_000;
 /** A server that takes longer over its status counts as silent. */

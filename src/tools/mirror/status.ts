@@ -1,5 +1,5 @@
 /** Where an exact mirror stands, for people and for Prometheus. */
-import { metricsPage } from "../common/follow/metrics.js";
+import { metricsPage } from "../common/follow/metrics.ts";
 
 export type MirrorStatus = {
   /** The highest revision that the source has shown. */

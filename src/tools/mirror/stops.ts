@@ -1,5 +1,5 @@
 /** Every reason for which the exact mirror stops, with its remedy. The manual has no list, so each error must say all. */
-import { CliError, EXIT } from "../../terminal/errors.js";
+import { CliError, EXIT } from "../../terminal/errors.ts";
 
 /** The command fills in the flags that reach each store. */
 export const LIFT_TARGET = "synod fence --lift TARGET";

@@ -2,19 +2,19 @@
  * Makes the source's revisions in the target. A revision counts only if the answer to its request names it, or the target's history shows
  * the same events. It must never repair a difference.
  */
-import { hasCode, messageOf } from "../../client/checks.js";
-import { StoreError } from "../../client/error.js";
-import { within } from "../../client/waiting.js";
-import { Empty } from "../../client/wire/etcd.js";
-import { method } from "../../client/wire/protobuf.js";
-import { type Source, whileAlive } from "../common/follow/cluster.js";
-import { type Change, ChangeBuilder, hashOf } from "./change.js";
-import type { Feed } from "./feed.js";
-import type { Leases } from "./leases.js";
-import { GLANCE_MS, type Mirror, pause } from "./mirror.js";
-import type { Calls } from "./ports.js";
-import { type Answer, chainOf, leaseEndedBy, mergedOf, type Request, TXN } from "./requests.js";
-import { stop } from "./stops.js";
+import { hasCode, messageOf } from "../../client/checks.ts";
+import { StoreError } from "../../client/error.ts";
+import { within } from "../../client/waiting.ts";
+import { Empty } from "../../client/wire/etcd.ts";
+import { method } from "../../client/wire/protobuf.ts";
+import { type Source, whileAlive } from "../common/follow/cluster.ts";
+import { type Change, ChangeBuilder, hashOf } from "./change.ts";
+import type { Feed } from "./feed.ts";
+import type { Leases } from "./leases.ts";
+import { GLANCE_MS, type Mirror, pause } from "./mirror.ts";
+import type { Calls } from "./ports.ts";
+import { type Answer, chainOf, leaseEndedBy, mergedOf, type Request, TXN } from "./requests.ts";
+import { stop } from "./stops.ts";
 
 /** The most requests that wait for their answers. */
 const WINDOW = 128;

@@ -1,9 +1,9 @@
 /** The program under the name `etcdctl` (deploy/etcd). It has those habits of etcdctl that scripts count on and `synodctl` refuses. */
-import { asksForTls } from "../../base/address.js";
-import { CliError, EXIT } from "../../terminal/errors.js";
-import { print, warn } from "../../terminal/output/print.js";
-import { type ConnectionOptions, type Lookup, settingLookup, switchOf } from "../common/connect/options.js";
-import type { Command, Group, Program } from "../common/frame/command.js";
+import { asksForTls } from "../../base/address.ts";
+import { CliError, EXIT } from "../../terminal/errors.ts";
+import { print, warn } from "../../terminal/output/print.ts";
+import { type ConnectionOptions, type Lookup, settingLookup, switchOf } from "../common/connect/options.ts";
+import type { Command, Group, Program } from "../common/frame/command.ts";
 
 /** The release of etcdctl whose columns are printed. Scripts choose by it which column to read. */
 const VERSION_LINES = ["etcdctl version: 3.5.30", "API version: 3.5"];

@@ -18,8 +18,8 @@ import {
   FakeSessions,
   freePort,
   startFakeServer,
-} from "../../client/testing/fake-server.js";
-import { FORMAT_FILE } from "../../core/storage/directory/layout.js";
+} from "../../client/testing/fake-server.ts";
+import { FORMAT_FILE } from "../../core/storage/directory/layout.ts";
 
 const ROOT = fileURLToPath(new URL("../../../..", import.meta.url));
 const LAUNCHER = join(ROOT, "bin", "synod.cjs");

@@ -3,21 +3,21 @@
  * `synod server` must never be among them: a server should not hold their code in memory.
  */
 
-export { runBackup } from "../backup/backup.js";
-export { runRestore } from "../backup/restore.js";
-export { runCheckHistory } from "../check-history.js";
-export { runConsole } from "../console.js";
-export { runHashkv } from "../hashkv.js";
-export * from "../member/member.js";
-export { runClient } from "../prompt/client.js";
-export { runRecover } from "../recover.js";
-export { runConfigShow } from "../server/config-show.js";
-export { runSim } from "../sim.js";
-export { runSnapshotRestore } from "../snapshot/restore.js";
-export { runSnapshotStatus } from "../snapshot/status.js";
-export { runStatus } from "../status/status.js";
-export { runDu } from "../top/du.js";
-export { runTop } from "../top/top.js";
-export { runDown } from "../up/down.js";
-export { runUp } from "../up/up.js";
-export { runUpgradeFinish } from "../upgrade.js";
+export { runBackup } from "../backup/backup.ts";
+export { runRestore } from "../backup/restore.ts";
+export { runCheckHistory } from "../check-history.ts";
+export { runConsole } from "../console.ts";
+export { runHashkv } from "../hashkv.ts";
+export * from "../member/member.ts";
+export { runClient } from "../prompt/client.ts";
+export { runRecover } from "../recover.ts";
+export { runConfigShow } from "../server/config-show.ts";
+export { runSim } from "../sim.ts";
+export { runSnapshotRestore } from "../snapshot/restore.ts";
+export { runSnapshotStatus } from "../snapshot/status.ts";
+export { runStatus } from "../status/status.ts";
+export { runDu } from "../top/du.ts";
+export { runTop } from "../top/top.ts";
+export { runDown } from "../up/down.ts";
+export { runUp } from "../up/up.ts";
+export { runUpgradeFinish } from "../upgrade.ts";

@@ -3,19 +3,19 @@
  * It must never import the code of its own commands at the top: that code is large, and loads when the command runs.
  */
 
-import { flagOf, SETTINGS, type Setting, settingsBySubject } from "../../main/settings/settings.js";
-import { ETCD_FLAGS, spellingsOf } from "../../main/settings/sources/etcd/flags.js";
-import { badArgument } from "../../terminal/errors.js";
-import { archive } from "../archive/group.js";
-import { DEFAULT_DATA_DIR } from "../common/connect/local-cluster.js";
-import { CONNECTION_FLAGS } from "../common/connect/options.js";
-import type { Command, Group, Program, Terms } from "../common/frame/command.js";
-import { migrateCommand } from "../migrate/command.js";
-import { du, top } from "../top/commands.js";
-import { COMMANDS } from "./shared-commands.js";
-import { STORE_PROGRAM } from "./store-program.js";
+import { flagOf, SETTINGS, type Setting, settingsBySubject } from "../../main/settings/settings.ts";
+import { ETCD_FLAGS, spellingsOf } from "../../main/settings/sources/etcd/flags.ts";
+import { badArgument } from "../../terminal/errors.ts";
+import { archive } from "../archive/group.ts";
+import { DEFAULT_DATA_DIR } from "../common/connect/local-cluster.ts";
+import { CONNECTION_FLAGS } from "../common/connect/options.ts";
+import type { Command, Group, Program, Terms } from "../common/frame/command.ts";
+import { migrateCommand } from "../migrate/command.ts";
+import { du, top } from "../top/commands.ts";
+import { COMMANDS } from "./shared-commands.ts";
+import { STORE_PROGRAM } from "./store-program.ts";
 
-const tools = () => import("./operator-commands.js");
+const tools = () => import("./operator-commands.ts");
 
 const EXAMPLES = `
 Start here:
@@ -181,7 +181,7 @@ const server: Command = {
         `synod server "my_addr:'127.0.0.1:8000' my_paxos:'127.0.0.1:9000' replica:'127.0.0.1:9000'"\nwith double quotes around the whole argument`,
       );
     }
-    return (await import("../server/server.js")).runServerCommand(args[0], flags);
+    return (await import("../server/server.ts")).runServerCommand(args[0], flags);
   },
 };
 
@@ -392,7 +392,7 @@ const certs: Command = {
     "--days <n>": "how long the certificates are valid (default 365)",
   },
   notes: CERTS_HELP,
-  run: async ({ flags }) => (await import("../certs/certs.js")).runCerts(flags),
+  run: async ({ flags }) => (await import("../certs/certs.ts")).runCerts(flags),
 };
 
 const checkHistory: Command = {

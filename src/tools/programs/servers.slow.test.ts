@@ -9,8 +9,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { temporaryFolder } from "../../base/testing/temporary-folder.js";
-import { freePort } from "../../client/testing/fake-server.js";
+import { temporaryFolder } from "../../base/testing/temporary-folder.ts";
+import { freePort } from "../../client/testing/fake-server.ts";
 
 const LAUNCHER = fileURLToPath(new URL("../../../../bin/synod.cjs", import.meta.url));
 const folder = temporaryFolder();

@@ -1,28 +1,28 @@
 /** The commands that `synodctl` and `synod` share, in the order of --help. They must work on etcd as well as on Synod. */
 
-import { EXIT } from "../../terminal/errors.js";
-import { print } from "../../terminal/output/print.js";
-import { alarm, defrag } from "../alarm-defrag.js";
-import { auth, role, user } from "../auth.js";
-import { bench, check } from "../bench/bench.js";
-import type { Command } from "../common/frame/command.js";
-import { compare } from "../compare/compare.js";
-import { complete, completion } from "../completion.js";
-import { context } from "../context.js";
-import { endpoint } from "../endpoint.js";
-import { fence } from "../fence.js";
-import { ls, tree } from "../keys/browse.js";
-import { edit } from "../keys/edit.js";
-import { diff, history } from "../keys/history.js";
-import { compaction, del, get, put, txn } from "../keys/kv.js";
-import { revert } from "../keys/revert.js";
-import { exportKeys, importKeys } from "../keys/transfer.js";
-import { watch } from "../keys/watch.js";
-import { lease } from "../lease.js";
-import { elect, lock } from "../lock.js";
-import { moveLeader } from "../member/etcdctl-member.js";
-import { makeMirror } from "../mirror/make-mirror.js";
-import { snapshot } from "../snapshot/save.js";
+import { EXIT } from "../../terminal/errors.ts";
+import { print } from "../../terminal/output/print.ts";
+import { alarm, defrag } from "../alarm-defrag.ts";
+import { auth, role, user } from "../auth.ts";
+import { bench, check } from "../bench/bench.ts";
+import type { Command } from "../common/frame/command.ts";
+import { compare } from "../compare/compare.ts";
+import { complete, completion } from "../completion.ts";
+import { context } from "../context.ts";
+import { endpoint } from "../endpoint.ts";
+import { fence } from "../fence.ts";
+import { ls, tree } from "../keys/browse.ts";
+import { edit } from "../keys/edit.ts";
+import { diff, history } from "../keys/history.ts";
+import { compaction, del, get, put, txn } from "../keys/kv.ts";
+import { revert } from "../keys/revert.ts";
+import { exportKeys, importKeys } from "../keys/transfer.ts";
+import { watch } from "../keys/watch.ts";
+import { lease } from "../lease.ts";
+import { elect, lock } from "../lock.ts";
+import { moveLeader } from "../member/etcdctl-member.ts";
+import { makeMirror } from "../mirror/make-mirror.ts";
+import { snapshot } from "../snapshot/save.ts";
 
 /** The release of etcdctl whose flags the commands take. */
 const API_VERSION = "3.7";

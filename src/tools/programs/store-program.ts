@@ -1,11 +1,11 @@
 /** `synod` with only the commands that read and write keys. Scripts call them in loops, so it must never import the other commands. */
 
-import { readVersion } from "../../main/package.js";
-import { clientOptions } from "../common/connect/client-options.js";
-import { CONNECTION_FLAGS } from "../common/connect/options.js";
-import { explain } from "../common/connect/synod-failures.js";
-import type { Program } from "../common/frame/command.js";
-import { COMMANDS } from "./shared-commands.js";
+import { readVersion } from "../../main/package.ts";
+import { clientOptions } from "../common/connect/client-options.ts";
+import { CONNECTION_FLAGS } from "../common/connect/options.ts";
+import { explain } from "../common/connect/synod-failures.ts";
+import type { Program } from "../common/frame/command.ts";
+import { COMMANDS } from "./shared-commands.ts";
 
 /** `SYNOD` is this with all commands. */
 export const STORE_PROGRAM: Program = {

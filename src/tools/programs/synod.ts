@@ -1,11 +1,11 @@
 /** The entry of the command `synod`. It must import nothing heavy, so that `synod get` starts fast. */
 
-import { onceQuiet, shrinkSmallHeap } from "../../main/adapters/after-start.js";
-import { collectAsHeapGrows } from "../../main/adapters/heap-growth.js";
-import { keepThreadPoolAwake } from "../../main/adapters/thread-pool.js";
-import { type KeepCode, runProgram } from "../common/frame/run.js";
-import { COMMANDS } from "./shared-commands.js";
-import { STORE_PROGRAM } from "./store-program.js";
+import { onceQuiet, shrinkSmallHeap } from "../../main/adapters/after-start.ts";
+import { collectAsHeapGrows } from "../../main/adapters/heap-growth.ts";
+import { keepThreadPoolAwake } from "../../main/adapters/thread-pool.ts";
+import { type KeepCode, runProgram } from "../common/frame/run.ts";
+import { COMMANDS } from "./shared-commands.ts";
+import { STORE_PROGRAM } from "./store-program.ts";
 
 /** Runs `argv`, which has the form of `process.argv`, and ends the process. */
 export async function main(argv: readonly string[], keepCode: KeepCode): Promise<void> {
@@ -21,5 +21,5 @@ export async function main(argv: readonly string[], keepCode: KeepCode): Promise
       shrinkSmallHeap();
     });
   }
-  return runProgram(isOfStore ? STORE_PROGRAM : (await import("./program.js")).SYNOD, argv, keepCode);
+  return runProgram(isOfStore ? STORE_PROGRAM : (await import("./program.ts")).SYNOD, argv, keepCode);
 }

@@ -1,13 +1,13 @@
 /** `synodctl`: etcdctl's commands and some more, for Synod and for etcd. It must never need anything from the server's package. */
 import { join } from "node:path";
-import { StoreError } from "../../client/error.js";
-import { explainRequest } from "../common/connect/failures.js";
-import { CONNECTION_FLAGS, connectionOptions, settingLookup } from "../common/connect/options.js";
-import type { Program } from "../common/frame/command.js";
-import { type KeepCode, runProgram } from "../common/frame/run.js";
-import { member } from "../member/etcdctl-member.js";
-import { asEtcdctl } from "./as-etcdctl.js";
-import { COMMANDS } from "./shared-commands.js";
+import { StoreError } from "../../client/error.ts";
+import { explainRequest } from "../common/connect/failures.ts";
+import { CONNECTION_FLAGS, connectionOptions, settingLookup } from "../common/connect/options.ts";
+import type { Program } from "../common/frame/command.ts";
+import { type KeepCode, runProgram } from "../common/frame/run.ts";
+import { member } from "../member/etcdctl-member.ts";
+import { asEtcdctl } from "./as-etcdctl.ts";
+import { COMMANDS } from "./shared-commands.ts";
 
 const ETCD_PORT = 2379;
 

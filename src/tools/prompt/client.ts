@@ -1,14 +1,14 @@
 /** `synod client`: the prompt on a terminal, the same commands from a pipe without one. There a watch outlives the input, unless EXIT ends it. */
 
-import { badArgument, EXIT } from "../../terminal/errors.js";
-import type { Flags } from "../../terminal/flags.js";
-import { readLine } from "../../terminal/stdin.js";
-import { clientOptions } from "../common/connect/client-options.js";
-import { Interpreter } from "./interpreter.js";
-import { runPiped } from "./piped.js";
-import { Prompt } from "./prompt.js";
-import { keepMembersKnown, openStore } from "./store.js";
-import { runTour } from "./tour.js";
+import { badArgument, EXIT } from "../../terminal/errors.ts";
+import type { Flags } from "../../terminal/flags.ts";
+import { readLine } from "../../terminal/stdin.ts";
+import { clientOptions } from "../common/connect/client-options.ts";
+import { Interpreter } from "./interpreter.ts";
+import { runPiped } from "./piped.ts";
+import { Prompt } from "./prompt.ts";
+import { keepMembersKnown, openStore } from "./store.ts";
+import { runTour } from "./tour.ts";
 
 /** `synod client true` is understood too: a tour at the usual address. */
 export async function runClient(address: string | undefined, tour: string | undefined, flags: Flags): Promise<number> {

@@ -1,11 +1,11 @@
 /** The history file of the prompt. A file that cannot be read or written must never stop the prompt. */
 
 import { join } from "node:path";
-import { decodeFile } from "../../base/encoding.js";
-import { type Environment, variable } from "../../terminal/flags.js";
-import { readInput } from "../../terminal/input/file.js";
-import { homeDirectory } from "../../terminal/input/path.js";
-import { writeThrough } from "../../terminal/output/whole-file.js";
+import { decodeFile } from "../../base/encoding.ts";
+import { type Environment, variable } from "../../terminal/flags.ts";
+import { readInput } from "../../terminal/input/file.ts";
+import { homeDirectory } from "../../terminal/input/path.ts";
+import { writeThrough } from "../../terminal/output/whole-file.ts";
 
 /** Lines kept. */
 export const HISTORY_MAX = 1000;

@@ -3,19 +3,19 @@
  * and `synod up` adds its own commands. It must never read from a terminal.
  */
 
-import { nearestCommand } from "../../base/suggest.js";
-import type { StoreClient } from "../../client/client.js";
-import { KV } from "../../client/wire/etcd.js";
-import { CliError, EXIT } from "../../terminal/errors.js";
-import type { Line } from "../../terminal/output/print.js";
-import { bytesOf, harmless, printable } from "../../terminal/output/text.js";
-import { outageText } from "../common/connect/failures.js";
-import { isServerAway } from "../common/connect/refusals.js";
-import { toCliError } from "../common/connect/synod-failures.js";
-import { levelLines, narrowedText, readLevel } from "../keys/browse.js";
-import { parseLine } from "./parse.js";
-import { hangUpIfRefused } from "./store.js";
-import { PromptWatch } from "./watch.js";
+import { nearestCommand } from "../../base/suggest.ts";
+import type { StoreClient } from "../../client/client.ts";
+import { KV } from "../../client/wire/etcd.ts";
+import { CliError, EXIT } from "../../terminal/errors.ts";
+import type { Line } from "../../terminal/output/print.ts";
+import { bytesOf, harmless, printable } from "../../terminal/output/text.ts";
+import { outageText } from "../common/connect/failures.ts";
+import { isServerAway } from "../common/connect/refusals.ts";
+import { toCliError } from "../common/connect/synod-failures.ts";
+import { levelLines, narrowedText, readLevel } from "../keys/browse.ts";
+import { parseLine } from "./parse.ts";
+import { hangUpIfRefused } from "./store.ts";
+import { PromptWatch } from "./watch.ts";
 
 /** A command of the prompt. */
 export type ReplCommand = {

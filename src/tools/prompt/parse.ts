@@ -1,5 +1,5 @@
 /** A line typed at the prompt, split into words. Quotes hold spaces together. It must never know a command. */
-import { type ParsedLine, splitWords } from "../../terminal/input/words.js";
+import { type ParsedLine, splitWords } from "../../terminal/input/words.ts";
 
 const ESCAPES: Readonly<Record<string, string>> = { n: "\n", t: "\t", r: "\r", "\\": "\\", '"': '"', "'": "'" };
 

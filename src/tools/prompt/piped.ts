@@ -1,9 +1,9 @@
 /** Runs commands from a pipe or file, one per line, with results on stdout and errors on stderr. It must never continue after EXIT. */
 import type { Writable } from "node:stream";
-import { EXIT, renderHint } from "../../terminal/errors.js";
-import { bytesFor, type Line } from "../../terminal/output/print.js";
-import { harmless } from "../../terminal/output/text.js";
-import type { Interpreter } from "./interpreter.js";
+import { EXIT, renderHint } from "../../terminal/errors.ts";
+import { bytesFor, type Line } from "../../terminal/output/print.ts";
+import { harmless } from "../../terminal/output/text.ts";
+import type { Interpreter } from "./interpreter.ts";
 
 export type PipedStreams = {
   /** Gives undefined at the end of the input. */

@@ -4,11 +4,11 @@ import { chmodSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { test } from "node:test";
-import { temporaryFolder } from "../../base/testing/temporary-folder.js";
-import { HISTORY_MAX, historyPath, loadHistory, saveHistory } from "./history.js";
-import { Interpreter, type ReplCommand } from "./interpreter.js";
-import { Prompt } from "./prompt.js";
-import { openStore } from "./store.js";
+import { temporaryFolder } from "../../base/testing/temporary-folder.ts";
+import { HISTORY_MAX, historyPath, loadHistory, saveHistory } from "./history.ts";
+import { Interpreter, type ReplCommand } from "./interpreter.ts";
+import { Prompt } from "./prompt.ts";
+import { openStore } from "./store.ts";
 
 type Gate = { readonly command: ReplCommand; readonly open: () => void };
 

@@ -3,10 +3,10 @@
  * a line, or leaves. It must never run two lines at once.
  */
 import { clearScreenDown, createInterface, cursorTo, type Interface, moveCursor } from "node:readline";
-import { renderError } from "../../terminal/errors.js";
-import { bytesFor } from "../../terminal/output/print.js";
-import { HISTORY_MAX, historyPath, loadHistory, saveHistory } from "./history.js";
-import { type Interpreter, InvalidCommand } from "./interpreter.js";
+import { renderError } from "../../terminal/errors.ts";
+import { bytesFor } from "../../terminal/output/print.ts";
+import { HISTORY_MAX, historyPath, loadHistory, saveHistory } from "./history.ts";
+import { type Interpreter, InvalidCommand } from "./interpreter.ts";
 
 export type PromptOptions = {
   readonly prompt: string;

@@ -6,15 +6,15 @@ import assert from "node:assert/strict";
 import { PassThrough, Readable } from "node:stream";
 import { after, test } from "node:test";
 import { status } from "@grpc/grpc-js";
-import { fc } from "../../base/testing/fast-check.js";
-import { type FakeBehaviour, FakeFailure, type FakeServer, startFakeServer } from "../../client/testing/fake-server.js";
-import { decodeLines } from "../../terminal/input/decode.js";
-import { bytesFor } from "../../terminal/output/print.js";
-import { Interpreter, type ReplCommand } from "./interpreter.js";
-import { parseLine, quoteWord } from "./parse.js";
-import { runPiped } from "./piped.js";
-import { openStore } from "./store.js";
-import { runTour, SAMPLE_PAIRS } from "./tour.js";
+import { fc } from "../../base/testing/fast-check.ts";
+import { type FakeBehaviour, FakeFailure, type FakeServer, startFakeServer } from "../../client/testing/fake-server.ts";
+import { decodeLines } from "../../terminal/input/decode.ts";
+import { bytesFor } from "../../terminal/output/print.ts";
+import { Interpreter, type ReplCommand } from "./interpreter.ts";
+import { parseLine, quoteWord } from "./parse.ts";
+import { runPiped } from "./piped.ts";
+import { openStore } from "./store.ts";
+import { runTour, SAMPLE_PAIRS } from "./tour.ts";
 
 const cleanups: Array<() => void> = [];
 after(() => {

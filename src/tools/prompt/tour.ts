@@ -1,9 +1,9 @@
 /** The tour of `synod client ADDR true`: fills the store with sample pairs, then shows DELETE, GET and PUT, each with its result. */
 import type { Writable } from "node:stream";
-import { EXIT } from "../../terminal/errors.js";
-import { bytesFor } from "../../terminal/output/print.js";
-import type { Interpreter } from "./interpreter.js";
-import { quoteWord } from "./parse.js";
+import { EXIT } from "../../terminal/errors.ts";
+import { bytesFor } from "../../terminal/output/print.ts";
+import type { Interpreter } from "./interpreter.ts";
+import { quoteWord } from "./parse.ts";
 
 /** The sample data: cities and their countries. */
 export const SAMPLE_PAIRS: ReadonlyArray<readonly [key: string, value: string]> = [

@@ -1,12 +1,12 @@
 /** The prompt's WATCH: announces the changes below one prefix, while further commands run. */
 import { EventEmitter, once } from "node:events";
-import type { StoreClient } from "../../client/client.js";
-import { prefixSpan } from "../../client/wire/keys.js";
-import { EXIT } from "../../terminal/errors.js";
-import { bytesOf, harmless } from "../../terminal/output/text.js";
-import { toCliError } from "../common/connect/synod-failures.js";
-import { readableLine } from "../keys/watch.js";
-import { hangUpIfRefused } from "./store.js";
+import type { StoreClient } from "../../client/client.ts";
+import { prefixSpan } from "../../client/wire/keys.ts";
+import { EXIT } from "../../terminal/errors.ts";
+import { bytesOf, harmless } from "../../terminal/output/text.ts";
+import { toCliError } from "../common/connect/synod-failures.ts";
+import { readableLine } from "../keys/watch.ts";
+import { hangUpIfRefused } from "./store.ts";
 
 /** How long a write of the prompt waits for its own change to be shown. */
 const SHOWN_MS_MAX = 5000;

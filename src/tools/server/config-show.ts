@@ -1,17 +1,17 @@
 /** `synod config show`: every setting, its value and where the value comes from. It must never start anything. */
 
-import { hidePasswords } from "../../base/passwords.js";
-import { checkDefaultDirectory } from "../../main/directory/former-address.js";
-import { readVersion } from "../../main/package.js";
-import { SettingError } from "../../main/settings/raw-settings.js";
-import { meaningOf, resolveServerConfig, type ShownSetting, showSettings } from "../../main/settings/server-config.js";
-import { checkFilesExist } from "../../main/settings/sources/named-files.js";
-import { loadSources, type Sources } from "../../main/settings/sources/read-sources.js";
-import { quoteText } from "../../main/settings/sources/text-format.js";
-import { badArgument, EXIT } from "../../terminal/errors.js";
-import { type Flags, textFlag } from "../../terminal/flags.js";
-import { bytesFor, warn } from "../../terminal/output/print.js";
-import { renderTable } from "../../terminal/output/table.js";
+import { hidePasswords } from "../../base/passwords.ts";
+import { checkDefaultDirectory } from "../../main/directory/former-address.ts";
+import { readVersion } from "../../main/package.ts";
+import { SettingError } from "../../main/settings/raw-settings.ts";
+import { meaningOf, resolveServerConfig, type ShownSetting, showSettings } from "../../main/settings/server-config.ts";
+import { checkFilesExist } from "../../main/settings/sources/named-files.ts";
+import { loadSources, type Sources } from "../../main/settings/sources/read-sources.ts";
+import { quoteText } from "../../main/settings/sources/text-format.ts";
+import { badArgument, EXIT } from "../../terminal/errors.ts";
+import { type Flags, textFlag } from "../../terminal/flags.ts";
+import { bytesFor, warn } from "../../terminal/output/print.ts";
+import { renderTable } from "../../terminal/output/table.ts";
 
 /** A server needs one of these settings. */
 const MEMBER_LISTS = ["replica", "join"];

@@ -3,18 +3,18 @@
  * It must never found with a part of them: servers with lists that do not overlap would found a cluster each.
  */
 
-import { lowestAddress } from "../../base/address.js";
-import { messageOf } from "../../client/checks.js";
-import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.js";
-import { namesItsMembers, newestConfiguration } from "../../core/server/start/directory-checks.js";
-import type { ServerConfig } from "../../core/server/terms/config.js";
-import type { Logger } from "../../core/server/terms/logger.js";
-import { awaitAlias, findAlias } from "../../main/alias.js";
-import type { Disk } from "../../main/directory/disk.js";
-import { type ResolveOptions, resolveServerConfig } from "../../main/settings/server-config.js";
-import type { Sources } from "../../main/settings/sources/read-sources.js";
-import { CliError } from "../../terminal/errors.js";
-import { srvUrls } from "../common/connect/srv-records.js";
+import { lowestAddress } from "../../base/address.ts";
+import { messageOf } from "../../client/checks.ts";
+import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.ts";
+import { namesItsMembers, newestConfiguration } from "../../core/server/start/directory-checks.ts";
+import type { ServerConfig } from "../../core/server/terms/config.ts";
+import type { Logger } from "../../core/server/terms/logger.ts";
+import { awaitAlias, findAlias } from "../../main/alias.ts";
+import type { Disk } from "../../main/directory/disk.ts";
+import { type ResolveOptions, resolveServerConfig } from "../../main/settings/server-config.ts";
+import type { Sources } from "../../main/settings/sources/read-sources.ts";
+import { CliError } from "../../terminal/errors.ts";
+import { srvUrls } from "../common/connect/srv-records.ts";
 
 export async function withMembers(
   sources: Sources & ResolveOptions,

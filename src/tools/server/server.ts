@@ -4,33 +4,33 @@
  * certificates.
  */
 
-import { joinAddress, socketPathOf } from "../../base/address.js";
-import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.js";
-import type { ServerConfig } from "../../core/server/terms/config.js";
-import type { Logger } from "../../core/server/terms/logger.js";
-import type { Disk } from "../../main/directory/disk.js";
-import { checkDefaultDirectory } from "../../main/directory/former-address.js";
-import { checkVolume } from "../../main/directory/volumes.js";
-import { readVersion } from "../../main/package.js";
-import { resolveServerConfig } from "../../main/settings/server-config.js";
-import { loadSources } from "../../main/settings/sources/read-sources.js";
-import { CliError } from "../../terminal/errors.js";
-import { type Flags, isSet } from "../../terminal/flags.js";
-import { HAS_TERMINAL, statusOf } from "../../terminal/signals.js";
-import { storageError } from "../common/storage-error.js";
+import { joinAddress, socketPathOf } from "../../base/address.ts";
+import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.ts";
+import type { ServerConfig } from "../../core/server/terms/config.ts";
+import type { Logger } from "../../core/server/terms/logger.ts";
+import type { Disk } from "../../main/directory/disk.ts";
+import { checkDefaultDirectory } from "../../main/directory/former-address.ts";
+import { checkVolume } from "../../main/directory/volumes.ts";
+import { readVersion } from "../../main/package.ts";
+import { resolveServerConfig } from "../../main/settings/server-config.ts";
+import { loadSources } from "../../main/settings/sources/read-sources.ts";
+import { CliError } from "../../terminal/errors.ts";
+import { type Flags, isSet } from "../../terminal/flags.ts";
+import { HAS_TERMINAL, statusOf } from "../../terminal/signals.ts";
+import { storageError } from "../common/storage-error.ts";
 
 /** Runs until the server has ended; resolves to its exit status. */
 export async function runServerCommand(text: string | undefined, flags: Flags): Promise<number> {
   if (isSet(flags, "version")) {
-    const { ETCD_VERSION } = await import("../../api/etcd/maintenance/maintenance-service.js");
+    const { ETCD_VERSION } = await import("../../api/etcd/maintenance/maintenance-service.ts");
     process.stdout.write(`etcd Version: ${ETCD_VERSION}\nSynod Version: ${readVersion()}\n`); // scripts parse the first line
     return 0;
   }
   const sources = { ...(await loadSources(text, flags)), version: readVersion(), workingDir: process.cwd() };
   const { config } = resolveServerConfig(sources);
-  const { withMembers } = await import("./server-members.js");
+  const { withMembers } = await import("./server-members.ts");
   const configFor = (disk: Disk, log: Logger) => withMembers(sources, config, disk, log);
-  const { runServer } = await import("../../main/main.js");
+  const { runServer } = await import("../../main/main.ts");
   const start = async () => {
     const dataDir = sources.layers.flatMap((layer) => layer.get("data_dir") ?? []).at(-1)?.value ?? "synod-data";
     const notes = [...sources.notes, ...checkVolume(String(dataDir), sources.workingDir)];

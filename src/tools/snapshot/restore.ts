@@ -1,14 +1,14 @@
 /** `synod snapshot restore`: etcdutl's command. It is run on each member, and the members then form one cluster. */
 
-import type { ServerConfig } from "../../core/server/terms/config.js";
-import { findAlias } from "../../main/alias.js";
-import { readVersion } from "../../main/package.js";
-import { resolveServerConfig } from "../../main/settings/server-config.js";
-import { readSources } from "../../main/settings/sources/read-sources.js";
-import { badArgument, EXIT } from "../../terminal/errors.js";
-import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.js";
-import { restoreAndReport } from "../backup/founder.js";
-import { warn } from "../common/file-work.js";
+import type { ServerConfig } from "../../core/server/terms/config.ts";
+import { findAlias } from "../../main/alias.ts";
+import { readVersion } from "../../main/package.ts";
+import { resolveServerConfig } from "../../main/settings/server-config.ts";
+import { readSources } from "../../main/settings/sources/read-sources.ts";
+import { badArgument, EXIT } from "../../terminal/errors.ts";
+import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.ts";
+import { restoreAndReport } from "../backup/founder.ts";
+import { warn } from "../common/file-work.ts";
 
 /** Resolves to the exit status. */
 export async function runSnapshotRestore(file: string, flags: Flags): Promise<number> {

@@ -1,26 +1,26 @@
 /** `snapshot save`. It must never replace a file with a snapshot that is incomplete, not yet on disk, or stale without being asked to. */
-import type { Caller } from "../../client/calls/caller.js";
-import type { Connection } from "../../client/calls/connection.js";
-import { streamFromAny } from "../../client/calls/read-stream.js";
-import { NEEDS_LEADER } from "../../client/calls/session.js";
-import { hasCode } from "../../client/checks.js";
-import { StoreError } from "../../client/error.js";
-import type { Bounds } from "../../client/waiting.js";
-import { KV } from "../../client/wire/etcd.js";
-import { FIRST_KEY } from "../../client/wire/keys.js";
-import type { Metadata } from "../../grpc/terms/metadata.js";
-import { CliError, fileFailure } from "../../terminal/errors.js";
-import { isSet } from "../../terminal/flags.js";
-import { type Pipe, pipeFor } from "../../terminal/output/pipe.js";
-import { note, print } from "../../terminal/output/print.js";
-import { clearProgress, progressLine } from "../../terminal/output/progress.js";
-import { writeWhole } from "../../terminal/output/whole-file.js";
-import { interruption } from "../../terminal/signals.js";
-import { explainRequest } from "../common/connect/failures.js";
-import type { Group } from "../common/frame/command.js";
-import { type Job, storeCommand } from "../common/job.js";
-import { Upkeep } from "../common/wire.js";
-import { missing } from "../endpoint.js";
+import type { Caller } from "../../client/calls/caller.ts";
+import type { Connection } from "../../client/calls/connection.ts";
+import { streamFromAny } from "../../client/calls/read-stream.ts";
+import { NEEDS_LEADER } from "../../client/calls/session.ts";
+import { hasCode } from "../../client/checks.ts";
+import { StoreError } from "../../client/error.ts";
+import type { Bounds } from "../../client/waiting.ts";
+import { KV } from "../../client/wire/etcd.ts";
+import { FIRST_KEY } from "../../client/wire/keys.ts";
+import type { Metadata } from "../../grpc/terms/metadata.ts";
+import { CliError, fileFailure } from "../../terminal/errors.ts";
+import { isSet } from "../../terminal/flags.ts";
+import { type Pipe, pipeFor } from "../../terminal/output/pipe.ts";
+import { note, print } from "../../terminal/output/print.ts";
+import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
+import { writeWhole } from "../../terminal/output/whole-file.ts";
+import { interruption } from "../../terminal/signals.ts";
+import { explainRequest } from "../common/connect/failures.ts";
+import type { Group } from "../common/frame/command.ts";
+import { type Job, storeCommand } from "../common/job.ts";
+import { Upkeep } from "../common/wire.ts";
+import { missing } from "../endpoint.ts";
 
 const ANY_READ = { key: FIRST_KEY, countOnly: true };
 /**

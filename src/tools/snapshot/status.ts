@@ -1,15 +1,15 @@
 /** `synod snapshot status`: etcdutl's command, for a file of either store. Backup jobs read its output. */
 
-import { EXIT } from "../../terminal/errors.js";
-import { type Flags, textFlag } from "../../terminal/flags.js";
-import { fieldLines, framedTable } from "../../terminal/output/go.js";
-import { show } from "../../terminal/output/print.js";
-import { inputPath, reading, told, warn } from "../common/file-work.js";
-import { sizeText } from "../endpoint.js";
+import { EXIT } from "../../terminal/errors.ts";
+import { type Flags, textFlag } from "../../terminal/flags.ts";
+import { fieldLines, framedTable } from "../../terminal/output/go.ts";
+import { show } from "../../terminal/output/print.ts";
+import { inputPath, reading, told, warn } from "../common/file-work.ts";
+import { sizeText } from "../endpoint.ts";
 
 /** Resolves to the exit status. */
 export async function runSnapshotStatus(file: string, flags: Flags): Promise<number> {
-  const { inspectSnapshot } = await import("../../main/files/last-resort.js");
+  const { inspectSnapshot } = await import("../../main/files/last-resort.ts");
   const { hash, revision, keys, bytes, version, warnings } = await told(inspectSnapshot(inputPath(file), reading()));
   const row = [hash.toString(16), revision, keys, sizeText(bytes), version];
   const result = {

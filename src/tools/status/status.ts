@@ -1,17 +1,17 @@
 /** `synod status`: one row for each server that can be found. The exit status is 5 unless the cluster is healthy. */
 
-import { gatherStatus, probing, runs, type ServerRow } from "../../api/operator/gather.js";
-import { judge } from "../../api/operator/health.js";
-import { causeCodesOf } from "../../client/calls/call-error.js";
-import { StoreError } from "../../client/error.js";
-import { asTyped } from "../../terminal/as-typed.js";
-import { EXIT } from "../../terminal/errors.js";
-import { type Flags, textFlag } from "../../terminal/flags.js";
-import { painter } from "../../terminal/output/table.js";
-import { statusOptions } from "../common/connect/client-options.js";
-import { StatusClient } from "../common/connect/status-client.js";
-import { toCliError } from "../common/connect/synod-failures.js";
-import { renderStatus } from "./view.js";
+import { gatherStatus, probing, runs, type ServerRow } from "../../api/operator/gather.ts";
+import { judge } from "../../api/operator/health.ts";
+import { causeCodesOf } from "../../client/calls/call-error.ts";
+import { StoreError } from "../../client/error.ts";
+import { asTyped } from "../../terminal/as-typed.ts";
+import { EXIT } from "../../terminal/errors.ts";
+import { type Flags, textFlag } from "../../terminal/flags.ts";
+import { painter } from "../../terminal/output/table.ts";
+import { statusOptions } from "../common/connect/client-options.ts";
+import { StatusClient } from "../common/connect/status-client.ts";
+import { toCliError } from "../common/connect/synod-failures.ts";
+import { renderStatus } from "./view.ts";
 
 /** Prints the table. Resolves to 0 only if the cluster is healthy. */
 export async function runStatus(flags: Flags): Promise<number> {

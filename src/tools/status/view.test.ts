@@ -1,9 +1,9 @@
 /** Tests how the rows of `synod status` look in each format. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { judge } from "../../api/operator/health.js";
-import { paxos, row, silent } from "../../api/operator/testing/answers.js";
-import { renderStatus, type StatusView } from "./view.js";
+import { judge } from "../../api/operator/health.ts";
+import { paxos, row, silent } from "../../api/operator/testing/answers.ts";
+import { renderStatus, type StatusView } from "./view.ts";
 
 const PLAIN: StatusView = { format: "table", columns: undefined, paint: (text) => text };
 

@@ -3,13 +3,13 @@
  * cluster's health.
  */
 
-import type { StatusResponse } from "../../api/gen/admin_pb.js";
-import type { ServerRow } from "../../api/operator/gather.js";
-import type { Health } from "../../api/operator/health.js";
-import { explain, type Verdict } from "../../api/operator/verdict.js";
-import { formatBytes, formatDuration } from "../../base/quantities.js";
-import { asTyped } from "../../terminal/as-typed.js";
-import { type Paint, renderTable, width } from "../../terminal/output/table.js";
+import type { StatusResponse } from "../../api/gen/admin_pb.ts";
+import type { ServerRow } from "../../api/operator/gather.ts";
+import type { Health } from "../../api/operator/health.ts";
+import { explain, type Verdict } from "../../api/operator/verdict.ts";
+import { formatBytes, formatDuration } from "../../base/quantities.ts";
+import { asTyped } from "../../terminal/as-typed.ts";
+import { type Paint, renderTable, width } from "../../terminal/output/table.ts";
 
 export type StatusView = {
   readonly format: "table" | "simple" | "json";

@@ -1,7 +1,7 @@
 /** The command lines of `synod top` and `synod du`. Their code loads when they run. */
-import type { Command } from "../common/frame/command.js";
+import type { Command } from "../common/frame/command.ts";
 
-const tools = () => import("../programs/operator-commands.js");
+const tools = () => import("../programs/operator-commands.ts");
 const SHARED = { formats: ["auto", "table", "json"], connects: true };
 
 export const top: Command = {

@@ -1,17 +1,17 @@
 /** Samples from the counters of all servers. A slow server holds up no sample: it is named, and its answer counts for a later one. */
 import { setTimeout as pause } from "node:timers/promises";
-import { Admin } from "../../api/gen/admin_pb.js";
-import { Clients } from "../../api/gen/clients_pb.js";
-import { gatherStatus, type ServerRow } from "../../api/operator/gather.js";
-import { GAP, type RateTable, type Reading, readingOf } from "../../api/operator/traffic.js";
-import { isHandshakeRefused } from "../../client/calls/call-error.js";
-import type { Caller } from "../../client/calls/caller.js";
-import { REFUSED_MS } from "../../client/calls/servers.js";
-import { hasCode, messageOf } from "../../client/checks.js";
-import { CliError, EXIT } from "../../terminal/errors.js";
-import { methodOf } from "../common/admin-client.js";
-import { isServerAway } from "../common/connect/refusals.js";
-import type { Sample, Source } from "./source.js";
+import { Admin } from "../../api/gen/admin_pb.ts";
+import { Clients } from "../../api/gen/clients_pb.ts";
+import { gatherStatus, type ServerRow } from "../../api/operator/gather.ts";
+import { GAP, type RateTable, type Reading, readingOf } from "../../api/operator/traffic.ts";
+import { isHandshakeRefused } from "../../client/calls/call-error.ts";
+import type { Caller } from "../../client/calls/caller.ts";
+import { REFUSED_MS } from "../../client/calls/servers.ts";
+import { hasCode, messageOf } from "../../client/checks.ts";
+import { CliError, EXIT } from "../../terminal/errors.ts";
+import { methodOf } from "../common/admin-client.ts";
+import { isServerAway } from "../common/connect/refusals.ts";
+import type { Sample, Source } from "./source.ts";
 
 export const TRAFFIC = methodOf(Clients.method.traffic);
 const STATUS = methodOf(Admin.method.status);

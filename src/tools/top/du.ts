@@ -1,25 +1,25 @@
 /** `synod du`: the number and size of the keys in each folder. Synod sums them up itself; other stores have to send every value. */
 
-import { Keyspace } from "../../api/gen/keyspace_pb.js";
-import { concatBytes, EMPTY_BYTES } from "../../base/bytes.js";
-import { folderLength } from "../../base/folders.js";
-import { formatBytes } from "../../base/quantities.js";
-import { Caller } from "../../client/calls/caller.js";
-import { hasCode } from "../../client/checks.js";
-import { readPages } from "../../client/store/reads.js";
-import { KV } from "../../client/wire/etcd.js";
-import { idOf, prefixSpan, type Span } from "../../client/wire/keys.js";
-import { EXIT, refusal } from "../../terminal/errors.js";
-import type { Flags } from "../../terminal/flags.js";
-import { note, print, warn } from "../../terminal/output/print.js";
-import { renderTable } from "../../terminal/output/table.js";
-import { bytesOf, textOf } from "../../terminal/output/text.js";
-import { methodOf } from "../common/admin-client.js";
-import { clientOptions } from "../common/connect/client-options.js";
-import { narrowedText } from "../keys/browse.js";
-import { withinRights } from "../keys/readable.js";
-import { depthOf, wantsJson } from "./flags.js";
-import { OTHERS, prefixText } from "./view.js";
+import { Keyspace } from "../../api/gen/keyspace_pb.ts";
+import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
+import { folderLength } from "../../base/folders.ts";
+import { formatBytes } from "../../base/quantities.ts";
+import { Caller } from "../../client/calls/caller.ts";
+import { hasCode } from "../../client/checks.ts";
+import { readPages } from "../../client/store/reads.ts";
+import { KV } from "../../client/wire/etcd.ts";
+import { idOf, prefixSpan, type Span } from "../../client/wire/keys.ts";
+import { EXIT, refusal } from "../../terminal/errors.ts";
+import type { Flags } from "../../terminal/flags.ts";
+import { note, print, warn } from "../../terminal/output/print.ts";
+import { renderTable } from "../../terminal/output/table.ts";
+import { bytesOf, textOf } from "../../terminal/output/text.ts";
+import { methodOf } from "../common/admin-client.ts";
+import { clientOptions } from "../common/connect/client-options.ts";
+import { narrowedText } from "../keys/browse.ts";
+import { withinRights } from "../keys/readable.ts";
+import { depthOf, wantsJson } from "./flags.ts";
+import { OTHERS, prefixText } from "./view.ts";
 
 const USAGE = methodOf(Keyspace.method.usage);
 const TABLE_ROWS_MAX = 40;

@@ -1,8 +1,8 @@
 /** The flags that `synod top` and `synod du` share. */
 
-import { DEPTH_MAX } from "../../base/folders.js";
-import { badArgument } from "../../terminal/errors.js";
-import { type Flags, numberFlag, textFlag } from "../../terminal/flags.js";
+import { DEPTH_MAX } from "../../base/folders.ts";
+import { badArgument } from "../../terminal/errors.ts";
+import { type Flags, numberFlag, textFlag } from "../../terminal/flags.ts";
 
 const DEPTH = 2;
 

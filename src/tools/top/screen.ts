@@ -1,5 +1,5 @@
 /** The whole terminal, for a table that changes. It must leave the terminal as it found it. */
-import type { Size } from "./view.js";
+import type { Size } from "./view.ts";
 
 const CSI = "\u001b[";
 /** The alternate screen, without a cursor and without wrapping of lines. */

@@ -1,4 +1,4 @@
-import type { RateTable } from "../../api/operator/traffic.js";
+import type { RateTable } from "../../api/operator/traffic.ts";
 
 /** The load since the sample before. */
 export type Sample = {

@@ -1,20 +1,20 @@
 /** `synod top`: picks the best source that the store and the user's rights allow, and shows its samples. */
 import { setTimeout as pause } from "node:timers/promises";
-import { ORDERS } from "../../api/operator/traffic.js";
-import { Caller } from "../../client/calls/caller.js";
-import { hasCode } from "../../client/checks.js";
-import { NEVER, within } from "../../client/waiting.js";
-import { badArgument, CliError, EXIT } from "../../terminal/errors.js";
-import { type Flags, numberFlag, oneOf, parseTimeout, textFlag, variable } from "../../terminal/flags.js";
-import { print } from "../../terminal/output/print.js";
-import { interruption } from "../../terminal/signals.js";
-import { clientOptions } from "../common/connect/client-options.js";
-import { Counters, TRAFFIC } from "./counters.js";
-import { depthOf, wantsJson } from "./flags.js";
-import { Screen, terminalSize } from "./screen.js";
-import type { Source } from "./source.js";
-import { sampleJson, sampleLines, type View } from "./view.js";
-import { Watched } from "./watched.js";
+import { ORDERS } from "../../api/operator/traffic.ts";
+import { Caller } from "../../client/calls/caller.ts";
+import { hasCode } from "../../client/checks.ts";
+import { NEVER, within } from "../../client/waiting.ts";
+import { badArgument, CliError, EXIT } from "../../terminal/errors.ts";
+import { type Flags, numberFlag, oneOf, parseTimeout, textFlag, variable } from "../../terminal/flags.ts";
+import { print } from "../../terminal/output/print.ts";
+import { interruption } from "../../terminal/signals.ts";
+import { clientOptions } from "../common/connect/client-options.ts";
+import { Counters, TRAFFIC } from "./counters.ts";
+import { depthOf, wantsJson } from "./flags.ts";
+import { Screen, terminalSize } from "./screen.ts";
+import type { Source } from "./source.ts";
+import { sampleJson, sampleLines, type View } from "./view.ts";
+import { Watched } from "./watched.ts";
 
 const INTERVAL_MS = { usual: 1000, min: 100, max: 300_000 };
 /** Somebody is waiting in front of an empty screen. */

@@ -2,10 +2,10 @@
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
-import { TrafficResponseSchema } from "../../api/gen/clients_pb.js";
-import { GAP, noRates, type RateRow, type RateTable, readingOf, sumOf } from "../../api/operator/traffic.js";
-import { usageTable } from "./du.js";
-import { sampleJson, sampleLines, type View } from "./view.js";
+import { TrafficResponseSchema } from "../../api/gen/clients_pb.ts";
+import { GAP, noRates, type RateRow, type RateTable, readingOf, sumOf } from "../../api/operator/traffic.ts";
+import { usageTable } from "./du.ts";
+import { sampleJson, sampleLines, type View } from "./view.ts";
 
 const TIME = new Date(2026, 0, 1, 14, 2, 11);
 const CALLERS: View = { by: "caller", kind: "counters", order: "load", notes: [] };

@@ -1,10 +1,10 @@
 /** A sample of `synod top` as a table or as JSON. It must never show a zero for what is not known, nor let a name act on the terminal. */
 
-import { isQuiet, type Order, type RateRow, type Rates, ROWS_MAX, rateText, sumOf } from "../../api/operator/traffic.js";
-import { formatBytes } from "../../base/quantities.js";
-import { renderTextTable } from "../../terminal/output/table.js";
-import { printable, textOf } from "../../terminal/output/text.js";
-import type { Sample, Source } from "./source.js";
+import { isQuiet, type Order, type RateRow, type Rates, ROWS_MAX, rateText, sumOf } from "../../api/operator/traffic.ts";
+import { formatBytes } from "../../base/quantities.ts";
+import { renderTextTable } from "../../terminal/output/table.ts";
+import { printable, textOf } from "../../terminal/output/text.ts";
+import type { Sample, Source } from "./source.ts";
 
 export type View = Pick<Source, "kind" | "notes"> & { readonly by: "prefix" | "caller"; readonly order: Order };
 /** Of the terminal. */

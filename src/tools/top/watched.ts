@@ -1,16 +1,16 @@
 /** Samples from a watch of all keys that the user may read. It needs only etcd's API, and sees only the writes that took effect. */
 
-import { noRates, type RateRow } from "../../api/operator/traffic.js";
-import { EMPTY_BYTES } from "../../base/bytes.js";
-import { folderLength } from "../../base/folders.js";
-import type { Caller } from "../../client/calls/caller.js";
-import { hasCode, messageOf } from "../../client/checks.js";
-import { Watches } from "../../client/watch/watches.js";
-import { KV } from "../../client/wire/etcd.js";
-import { idOf, prefixSpan, type Span } from "../../client/wire/keys.js";
-import { narrowedText } from "../keys/browse.js";
-import { withinRights } from "../keys/readable.js";
-import type { Sample, Source } from "./source.js";
+import { noRates, type RateRow } from "../../api/operator/traffic.ts";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { folderLength } from "../../base/folders.ts";
+import type { Caller } from "../../client/calls/caller.ts";
+import { hasCode, messageOf } from "../../client/checks.ts";
+import { Watches } from "../../client/watch/watches.ts";
+import { KV } from "../../client/wire/etcd.ts";
+import { idOf, prefixSpan, type Span } from "../../client/wire/keys.ts";
+import { narrowedText } from "../keys/browse.ts";
+import { withinRights } from "../keys/readable.ts";
+import type { Sample, Source } from "./source.ts";
 
 const THE_WATCH = "The watch";
 

@@ -4,24 +4,24 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { Caller } from "../../client/calls/caller.js";
-import { readVersion } from "../../main/package.js";
-import { rereadSecret } from "../../main/settings/operator-secret.js";
-import { openSecretFile, usualSecretFile } from "../../main/settings/secret-file.js";
-import { resolveServerConfig, showSettings } from "../../main/settings/server-config.js";
-import { ETCD_FLAGS, spellingsOf } from "../../main/settings/sources/etcd/flags.js";
-import { variableOf } from "../../main/settings/sources/etcd/given.js";
-import { checkFilesExist } from "../../main/settings/sources/named-files.js";
-import { loadSources } from "../../main/settings/sources/read-sources.js";
-import { asTyped, shellWord } from "../../terminal/as-typed.js";
-import { readKeyText } from "../../terminal/input/file.js";
-import { warn } from "../../terminal/output/print.js";
-import type { AdminOptions } from "../common/admin-client.js";
-import { DEFAULT_DATA_DIR } from "../common/connect/local-cluster.js";
-import { storageError } from "../common/storage-error.js";
-import { Authentication } from "../common/wire.js";
-import type { UpPlan } from "./plan.js";
-import { lackingIn, namesOf, type Protection, protectionOf } from "./protection.js";
+import { Caller } from "../../client/calls/caller.ts";
+import { readVersion } from "../../main/package.ts";
+import { rereadSecret } from "../../main/settings/operator-secret.ts";
+import { openSecretFile, usualSecretFile } from "../../main/settings/secret-file.ts";
+import { resolveServerConfig, showSettings } from "../../main/settings/server-config.ts";
+import { ETCD_FLAGS, spellingsOf } from "../../main/settings/sources/etcd/flags.ts";
+import { variableOf } from "../../main/settings/sources/etcd/given.ts";
+import { checkFilesExist } from "../../main/settings/sources/named-files.ts";
+import { loadSources } from "../../main/settings/sources/read-sources.ts";
+import { asTyped, shellWord } from "../../terminal/as-typed.ts";
+import { readKeyText } from "../../terminal/input/file.ts";
+import { warn } from "../../terminal/output/print.ts";
+import type { AdminOptions } from "../common/admin-client.ts";
+import { DEFAULT_DATA_DIR } from "../common/connect/local-cluster.ts";
+import { storageError } from "../common/storage-error.ts";
+import { Authentication } from "../common/wire.ts";
+import type { UpPlan } from "./plan.ts";
+import { lackingIn, namesOf, type Protection, protectionOf } from "./protection.ts";
 
 export type Access = {
   readonly secret: string;

@@ -1,10 +1,10 @@
 /** Polls servers until they agree on a coordinator. It must never wait without a timeout. */
 import { setTimeout as delay } from "node:timers/promises";
-import type { StatusResponse } from "../../api/gen/admin_pb.js";
-import { gatherStatus, type ServerRow } from "../../api/operator/gather.js";
-import { membersOf } from "../../api/operator/members.js";
-import { present } from "../../base/assert.js";
-import type { AdminClient } from "../common/admin-client.js";
+import type { StatusResponse } from "../../api/gen/admin_pb.ts";
+import { gatherStatus, type ServerRow } from "../../api/operator/gather.ts";
+import { membersOf } from "../../api/operator/members.ts";
+import { present } from "../../base/assert.ts";
+import type { AdminClient } from "../common/admin-client.ts";
 
 const POLL_MS = 100;
 

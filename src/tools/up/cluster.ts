@@ -5,18 +5,18 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.js";
-import { GRPC_STATUS } from "../../grpc/terms/status.js";
-import { DIRECTORY_MODE } from "../../main/adapters/node-file-system.js";
-import type { Traced } from "../../main/supervisor.js";
-import { asTyped } from "../../terminal/as-typed.js";
-import { badInput, fileFailure } from "../../terminal/errors.js";
-import { makeDirectories } from "./directories.js";
-import { FaultPlan } from "./faults.js";
-import type { PlannedServer, UpPlan } from "./plan.js";
-import { type AnswerTrial, describeEnding, type Ending, ServerProcess } from "./server-process.js";
-import { unlockUp, writeEndpoints, writeUpFile } from "./state.js";
-import type { WarningListener } from "./warnings.js";
+import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { DIRECTORY_MODE } from "../../main/adapters/node-file-system.ts";
+import type { Traced } from "../../main/supervisor.ts";
+import { asTyped } from "../../terminal/as-typed.ts";
+import { badInput, fileFailure } from "../../terminal/errors.ts";
+import { makeDirectories } from "./directories.ts";
+import { FaultPlan } from "./faults.ts";
+import type { PlannedServer, UpPlan } from "./plan.ts";
+import { type AnswerTrial, describeEnding, type Ending, ServerProcess } from "./server-process.ts";
+import { unlockUp, writeEndpoints, writeUpFile } from "./state.ts";
+import type { WarningListener } from "./warnings.ts";
 
 /** How long a server may take to stop gracefully before it is killed. Milliseconds. */
 export const STOP_MS_MAX = 10_000;

@@ -1,22 +1,22 @@
 /** The commands that the prompt of `synod up` has besides those of the store: SERVERS, STATUS, KILL, STOP, START. */
 
-import { type Asker, gatherStatus, probing, type ServerRow } from "../../api/operator/gather.js";
-import { judge } from "../../api/operator/health.js";
-import { hasServerCode } from "../../client/calls/call-error.js";
-import { hasCode } from "../../client/checks.js";
-import { insist } from "../../client/waiting.js";
-import { type CliError, refusal } from "../../terminal/errors.js";
-import type { Painted } from "../../terminal/output/print.js";
-import { painter } from "../../terminal/output/table.js";
-import type { AdminClient } from "../common/admin-client.js";
-import { isServerAway } from "../common/connect/refusals.js";
-import type { ReplCommand } from "../prompt/interpreter.js";
-import { renderStatus } from "../status/view.js";
-import { type Cluster, describeFailedStart, describeServerEnding } from "./cluster.js";
-import { describeNumbers, findServer } from "./naming.js";
-import { paxosOf } from "./plan.js";
-import type { ServerProcess } from "./server-process.js";
-import type { Trial } from "./trial/trial.js";
+import { type Asker, gatherStatus, probing, type ServerRow } from "../../api/operator/gather.ts";
+import { judge } from "../../api/operator/health.ts";
+import { hasServerCode } from "../../client/calls/call-error.ts";
+import { hasCode } from "../../client/checks.ts";
+import { insist } from "../../client/waiting.ts";
+import { type CliError, refusal } from "../../terminal/errors.ts";
+import type { Painted } from "../../terminal/output/print.ts";
+import { painter } from "../../terminal/output/table.ts";
+import type { AdminClient } from "../common/admin-client.ts";
+import { isServerAway } from "../common/connect/refusals.ts";
+import type { ReplCommand } from "../prompt/interpreter.ts";
+import { renderStatus } from "../status/view.ts";
+import { type Cluster, describeFailedStart, describeServerEnding } from "./cluster.ts";
+import { describeNumbers, findServer } from "./naming.ts";
+import { paxosOf } from "./plan.ts";
+import type { ServerProcess } from "./server-process.ts";
+import type { Trial } from "./trial/trial.ts";
 
 /** How long START waits for the server to answer. Milliseconds. */
 const START_MS_MAX = 10_000;

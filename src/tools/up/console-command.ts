@@ -1,8 +1,8 @@
 /** CONSOLE at the prompt of `synod up`: the link that was printed at the start stops working after 12 hours, or with a logout. */
-import { newWebAddress } from "../../main/web-address.js";
-import type { AdminClient } from "../common/admin-client.js";
-import type { ReplCommand } from "../prompt/interpreter.js";
-import type { Access } from "./access.js";
+import { newWebAddress } from "../../main/web-address.ts";
+import type { AdminClient } from "../common/admin-client.ts";
+import type { ReplCommand } from "../prompt/interpreter.ts";
+import type { Access } from "./access.ts";
 
 /** The link leads to a server that has just answered. */
 export function consoleCommand(client: AdminClient, { plainText, secret }: Access): ReplCommand {

@@ -1,7 +1,7 @@
 /** Makes directories for `synod up`. It must never hang, and never remove one. */
 import { mkdirSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { codeOf } from "../../base/errors.js";
+import { codeOf } from "../../base/errors.ts";
 
 /**
  * Creates the directory and its parents, or throws the system's error. It works one level at a time, because Node's recursive mkdir loops

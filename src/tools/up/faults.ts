@@ -2,8 +2,8 @@
  * The partitions and slow disks of one `synod up`. They outlive the processes, so a restarted server is still cut off. It must never touch
  * a process.
  */
-import type { Faults } from "../../main/supervisor.js";
-import type { PlannedServer } from "./plan.js";
+import type { Faults } from "../../main/supervisor.ts";
+import type { PlannedServer } from "./plan.ts";
 
 /** How much longer a sync takes on a slow disk. Milliseconds. */
 export const SLOW_DISK_MS = 50;

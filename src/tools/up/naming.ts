@@ -3,9 +3,9 @@
  * same until it joins anew, as after `synod recover`.
  */
 
-import type { ServerRow } from "../../api/operator/gather.js";
-import { badInput } from "../../terminal/errors.js";
-import type { UpPlan } from "./plan.js";
+import type { ServerRow } from "../../api/operator/gather.ts";
+import { badInput } from "../../terminal/errors.ts";
+import type { UpPlan } from "./plan.ts";
 
 /** The number of the server that `text` names: by its number, an address, its id, or as the coordinator. Throws `CliError`. */
 export async function findServer(text: string, plan: UpPlan, ask: () => Promise<readonly ServerRow[]>): Promise<number> {

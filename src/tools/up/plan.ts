@@ -3,13 +3,13 @@
  * servers of existing data.
  */
 import { join, resolve } from "node:path";
-import { canonicalOf, isWildcard, joinAddress, PORT_MAX, parseAddress, parsePort } from "../../base/address.js";
-import { QUORUM_POLICIES, REPLICAS_MAX } from "../../core/server/terms/config.js";
-import { quoteText } from "../../main/settings/sources/text-format.js";
-import { badArgument } from "../../terminal/errors.js";
-import { type Flags, isSet, textFlag } from "../../terminal/flags.js";
-import { DEFAULT_CLIENT_PORT, DEFAULT_DATA_DIR, dataDirFlag } from "../common/connect/local-cluster.js";
-import type { ClusterFile } from "./state.js";
+import { canonicalOf, isWildcard, joinAddress, PORT_MAX, parseAddress, parsePort } from "../../base/address.ts";
+import { QUORUM_POLICIES, REPLICAS_MAX } from "../../core/server/terms/config.ts";
+import { quoteText } from "../../main/settings/sources/text-format.ts";
+import { badArgument } from "../../terminal/errors.ts";
+import { type Flags, isSet, textFlag } from "../../terminal/flags.ts";
+import { DEFAULT_CLIENT_PORT, DEFAULT_DATA_DIR, dataDirFlag } from "../common/connect/local-cluster.ts";
+import type { ClusterFile } from "./state.ts";
 
 export type UpPlan = {
   /** Absolute. */

@@ -1,8 +1,8 @@
 /** Checks that the ports are free before any server starts. It must never keep a port open. */
 import { createServer } from "node:net";
-import { splitAddress } from "../../base/address.js";
-import { refusal } from "../../terminal/errors.js";
-import type { UpPlan } from "./plan.js";
+import { splitAddress } from "../../base/address.ts";
+import { refusal } from "../../terminal/errors.ts";
+import type { UpPlan } from "./plan.ts";
 
 /** Throws `CliError` that names every address in use. */
 export async function checkPortsFree(plan: UpPlan): Promise<void> {

@@ -1,7 +1,7 @@
 /** Recognises a process that we started, even though pids are reused. It must never end a process. */
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { statOf } from "../../terminal/family.js";
+import { statOf } from "../../terminal/family.ts";
 
 /** The start time of a process, which tells it from others with the same pid. Undefined if the process is gone or a zombie. */
 export function processToken(pid: number): string | undefined {

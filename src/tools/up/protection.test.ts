@@ -1,9 +1,9 @@
 /** What a later `synod up` takes over from the last one. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { showSettings } from "../../main/settings/server-config.js";
-import { loadSources } from "../../main/settings/sources/read-sources.js";
-import { lackingIn, type Protection, protectionOf } from "./protection.js";
+import { showSettings } from "../../main/settings/server-config.ts";
+import { loadSources } from "../../main/settings/sources/read-sources.ts";
+import { lackingIn, type Protection, protectionOf } from "./protection.ts";
 
 async function savedOf(variables: Protection): Promise<Protection> {
   Object.assign(process.env, variables);

@@ -2,8 +2,8 @@
  * The settings that protect the cluster of `synod up`. A later `up` keeps those that it is not given, so the same data is never served
  * with less protection by accident. It must never save a secret or a password, only the paths of their files.
  */
-import type { ShownSetting } from "../../main/settings/server-config.js";
-import { SETTINGS, variableOf } from "../../main/settings/settings.js";
+import type { ShownSetting } from "../../main/settings/server-config.ts";
+import { SETTINGS, variableOf } from "../../main/settings/settings.ts";
 
 /** Values by their variables, such as SYNOD_CERT. Paths are absolute. */
 export type Protection = Readonly<Record<string, string>>;

@@ -2,14 +2,14 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, readSync, renameSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import type { ApiError } from "../../api/rpc/terms/synod-errors.js";
-import { messageOf } from "../../base/errors.js";
-import { LAUNCHER } from "../../main/package.js";
-import type { Faults, ToServer, ToSupervisor, Traced, UP_VARIABLE, Warning } from "../../main/supervisor.js";
-import { CliError, EXIT } from "../../terminal/errors.js";
-import { makeDirectories } from "./directories.js";
-import type { PlannedServer } from "./plan.js";
-import { type ProcessRecord, recordOf } from "./processes.js";
+import type { ApiError } from "../../api/rpc/terms/synod-errors.ts";
+import { messageOf } from "../../base/errors.ts";
+import { LAUNCHER } from "../../main/package.ts";
+import type { Faults, ToServer, ToSupervisor, Traced, UP_VARIABLE, Warning } from "../../main/supervisor.ts";
+import { CliError, EXIT } from "../../terminal/errors.ts";
+import { makeDirectories } from "./directories.ts";
+import type { PlannedServer } from "./plan.ts";
+import { type ProcessRecord, recordOf } from "./processes.ts";
 
 /** How a server ended. */
 export type Ending = {

@@ -5,14 +5,14 @@
 
 import { existsSync, readdirSync, realpathSync, rmdirSync, rmSync, statSync, unlinkSync } from "node:fs";
 import { join } from "node:path";
-import { messageOf } from "../../base/errors.js";
-import { CliError, EXIT, refusal } from "../../terminal/errors.js";
-import { readInput } from "../../terminal/input/file.js";
-import { writeWholeSync } from "../../terminal/output/whole-file.js";
-import { dataDirFlag, ENDPOINTS_NAME } from "../common/connect/local-cluster.js";
-import { makeDirectories } from "./directories.js";
-import { isRunning, type ProcessRecord, recordOf } from "./processes.js";
-import type { Protection } from "./protection.js";
+import { messageOf } from "../../base/errors.ts";
+import { CliError, EXIT, refusal } from "../../terminal/errors.ts";
+import { readInput } from "../../terminal/input/file.ts";
+import { writeWholeSync } from "../../terminal/output/whole-file.ts";
+import { dataDirFlag, ENDPOINTS_NAME } from "../common/connect/local-cluster.ts";
+import { makeDirectories } from "./directories.ts";
+import { isRunning, type ProcessRecord, recordOf } from "./processes.ts";
+import type { Protection } from "./protection.ts";
 
 /** The content of cluster.json. */
 export type ClusterFile = {

@@ -2,8 +2,8 @@
  * What `synod up --trace` shows of the servers' log lines: the first election, and then the messages of writes, reads and recoveries.
  * Servers go by their numbers. The logs keep every line in full.
  */
-import type { Traced } from "../../main/supervisor.js";
-import type { UpPlan } from "./plan.js";
+import type { Traced } from "../../main/supervisor.ts";
+import type { UpPlan } from "./plan.ts";
 
 type Line = Traced["line"] & { readonly number: number; readonly at: number };
 

@@ -6,17 +6,17 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { temporaryFolder } from "../../base/testing/temporary-folder.js";
-import { resolveServerConfig } from "../../main/settings/server-config.js";
-import { fromText } from "../../main/settings/sources/sources.js";
-import { resolve } from "../../main/settings/sources/testing/resolve.js";
-import { CliError } from "../../terminal/errors.js";
-import type { Flags } from "../../terminal/flags.js";
-import { describeFailedStart, describeReturn } from "./cluster.js";
-import { describeNumbers, findServer } from "./naming.js";
-import { clusterFileOf, planUp } from "./plan.js";
-import { checkPortsFree } from "./ports.js";
-import { isRunning, recordOf } from "./processes.js";
+import { temporaryFolder } from "../../base/testing/temporary-folder.ts";
+import { resolveServerConfig } from "../../main/settings/server-config.ts";
+import { fromText } from "../../main/settings/sources/sources.ts";
+import { resolve } from "../../main/settings/sources/testing/resolve.ts";
+import { CliError } from "../../terminal/errors.ts";
+import type { Flags } from "../../terminal/flags.ts";
+import { describeFailedStart, describeReturn } from "./cluster.ts";
+import { describeNumbers, findServer } from "./naming.ts";
+import { clusterFileOf, planUp } from "./plan.ts";
+import { checkPortsFree } from "./ports.ts";
+import { isRunning, recordOf } from "./processes.ts";
 import {
   type ClusterFile,
   lockUp,
@@ -27,7 +27,7 @@ import {
   wipe,
   writeClusterFile,
   writeUpFile,
-} from "./state.js";
+} from "./state.ts";
 
 const SAVED: ClusterFile = { format: 1, servers: 3, host: "127.0.0.1", port: 8000, paxosPort: 9000 };
 

@@ -3,33 +3,33 @@
  * It must never leave a server running when it ends, and never remove data.
  */
 
-import { judge } from "../../api/operator/health.js";
-import { counted } from "../../base/quantities.js";
-import { browserNeeds, webAddress } from "../../main/web-address.js";
-import { asTyped } from "../../terminal/as-typed.js";
-import { CliError, EXIT, refusal, renderError } from "../../terminal/errors.js";
-import { type Flags, isSet } from "../../terminal/flags.js";
-import { renderTable } from "../../terminal/output/table.js";
-import { harmless } from "../../terminal/output/text.js";
-import { HAS_TERMINAL } from "../../terminal/signals.js";
-import { readLine } from "../../terminal/stdin.js";
-import { AdminClient, type AdminOptions } from "../common/admin-client.js";
-import { dataDirFlag } from "../common/connect/local-cluster.js";
-import { Interpreter } from "../prompt/interpreter.js";
-import { runPiped } from "../prompt/piped.js";
-import { Prompt } from "../prompt/prompt.js";
-import { openStore } from "../prompt/store.js";
-import { type Access, clientFlags, hasUsers, prepareAccess, secretOptions } from "./access.js";
-import { firstMemberOf, waitForAgreement } from "./agreement.js";
-import { Cluster, describeReady, describeReturn, describeServerEnding } from "./cluster.js";
-import { adviceAtPrompt, clusterCommands } from "./commands.js";
-import { consoleCommand } from "./console-command.js";
-import { clusterFileOf, keptText, paxosOf, planUp, type UpPlan, upDataDir } from "./plan.js";
-import { checkPortsFree } from "./ports.js";
-import { lockUp, readClusterFile, refuseForeign, refuseIfRunning, writeClusterFile } from "./state.js";
-import { Trace } from "./trace.js";
-import { Trial } from "./trial/trial.js";
-import { warningsOnce } from "./warnings.js";
+import { judge } from "../../api/operator/health.ts";
+import { counted } from "../../base/quantities.ts";
+import { browserNeeds, webAddress } from "../../main/web-address.ts";
+import { asTyped } from "../../terminal/as-typed.ts";
+import { CliError, EXIT, refusal, renderError } from "../../terminal/errors.ts";
+import { type Flags, isSet } from "../../terminal/flags.ts";
+import { renderTable } from "../../terminal/output/table.ts";
+import { harmless } from "../../terminal/output/text.ts";
+import { HAS_TERMINAL } from "../../terminal/signals.ts";
+import { readLine } from "../../terminal/stdin.ts";
+import { AdminClient, type AdminOptions } from "../common/admin-client.ts";
+import { dataDirFlag } from "../common/connect/local-cluster.ts";
+import { Interpreter } from "../prompt/interpreter.ts";
+import { runPiped } from "../prompt/piped.ts";
+import { Prompt } from "../prompt/prompt.ts";
+import { openStore } from "../prompt/store.ts";
+import { type Access, clientFlags, hasUsers, prepareAccess, secretOptions } from "./access.ts";
+import { firstMemberOf, waitForAgreement } from "./agreement.ts";
+import { Cluster, describeReady, describeReturn, describeServerEnding } from "./cluster.ts";
+import { adviceAtPrompt, clusterCommands } from "./commands.ts";
+import { consoleCommand } from "./console-command.ts";
+import { clusterFileOf, keptText, paxosOf, planUp, type UpPlan, upDataDir } from "./plan.ts";
+import { checkPortsFree } from "./ports.ts";
+import { lockUp, readClusterFile, refuseForeign, refuseIfRunning, writeClusterFile } from "./state.ts";
+import { Trace } from "./trace.ts";
+import { Trial } from "./trial/trial.ts";
+import { warningsOnce } from "./warnings.ts";
 
 /** How long to wait for a coordinator before the prompt opens anyway. Milliseconds. */
 const AGREE_MS_MAX = 15_000;

@@ -1,5 +1,5 @@
 /** Chooses the servers' warnings that `synod up` shows in the terminal. Their logs have all of them. */
-import type { Warning } from "../../main/supervisor.js";
+import type { Warning } from "../../main/supervisor.ts";
 
 /** Hears a warning of the server with that number. */
 export type WarningListener = (number: number, warning: Warning) => void;

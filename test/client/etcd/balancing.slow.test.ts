@@ -5,13 +5,13 @@ import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { connect } from "../../../src/client/index.js";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { RawChannel } from "../../support/grpc-call.js";
-import { finishCall, openCall, openSession } from "../../support/http2-call.js";
-import { freePorts } from "../../support/processes.js";
-import { within } from "../../support/wait.js";
-import { Etcdctl, LACKS_ETCDCTL } from "./etcdctl.js";
+import { connect } from "../../../src/client/index.ts";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { RawChannel } from "../../support/grpc-call.ts";
+import { finishCall, openCall, openSession } from "../../support/http2-call.ts";
+import { freePorts } from "../../support/processes.ts";
+import { within } from "../../support/wait.ts";
+import { Etcdctl, LACKS_ETCDCTL } from "./etcdctl.ts";
 
 const OPTIONS = { size: 3, settings: { quorum: "majority", request_timeout_ms: 1000 } };
 /** A PutRequest or RangeRequest for the key `k`. */

@@ -2,7 +2,7 @@
 import "@abraham/reflection";
 import { KeyObject, randomBytes, sign, webcrypto } from "node:crypto";
 import * as x509 from "@peculiar/x509";
-import { inside, valuesIn } from "../../../src/grpc/tls/der.js";
+import { inside, valuesIn } from "../../../src/grpc/tls/der.ts";
 
 type Keys = webcrypto.CryptoKeyPair;
 export type Made = { readonly name: x509.Name; readonly keys: Keys; readonly pem: string; readonly by: Made | undefined };

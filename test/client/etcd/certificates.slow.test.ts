@@ -14,13 +14,13 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, test } from "node:test";
 import { type ConnectionOptions, connect as connectTls, createServer } from "node:tls";
-import { MultiPaxos } from "../../../src/api/gen/keyvaluestore_pb.js";
-import { openSocket } from "../../../src/grpc/tls/client.js";
-import { etcdWithAllChecks } from "../../support/etcd.js";
-import { ending, freePorts, runProgram, SYNOD, SYNODCTL, startLogged, synod } from "../../support/processes.js";
-import { toolOf } from "../../support/snapshots.js";
-import { KINDS, type Kind } from "../../support/stores.js";
-import { until } from "../../support/wait.js";
+import { MultiPaxos } from "../../../src/api/gen/keyvaluestore_pb.ts";
+import { openSocket } from "../../../src/grpc/tls/client.ts";
+import { etcdWithAllChecks } from "../../support/etcd.ts";
+import { ending, freePorts, runProgram, SYNOD, SYNODCTL, startLogged, synod } from "../../support/processes.ts";
+import { toolOf } from "../../support/snapshots.ts";
+import { KINDS, type Kind } from "../../support/stores.ts";
+import { until } from "../../support/wait.ts";
 import {
   EXPIRED,
   GOOD,
@@ -32,7 +32,7 @@ import {
   SERVER_NAME,
   TRUSTED,
   type Verdict,
-} from "./certificate-table.js";
+} from "./certificate-table.ts";
 
 const etcd = etcdWithAllChecks()?.program;
 const folder = mkdtempSync(join(tmpdir(), "synod-certificates-"));

@@ -1,9 +1,9 @@
 /** A short run of the comparison with a real etcd; `npm run check -- differential` makes a long one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { etcdWithAllChecks, isRecent } from "../../support/etcd.js";
-import { withBoth } from "../../support/stores.js";
-import { compareWithEtcd } from "./differential.js";
+import { etcdWithAllChecks, isRecent } from "../../support/etcd.ts";
+import { withBoth } from "../../support/stores.ts";
+import { compareWithEtcd } from "./differential.ts";
 
 const OPERATIONS = 3000;
 const ETCD = etcdWithAllChecks();

@@ -12,12 +12,12 @@ import {
   WatchCreateRequest_FilterType,
   type WatchCreateRequestSchema,
   type WatchResponse,
-} from "../../../src/api/gen/etcd/rpc_pb.js";
-import { nextChance, seedPrng } from "../../../src/base/prng.js";
-import { ApiClient, type WatchStream } from "../../support/api-client.js";
-import { isRecent } from "../../support/etcd.js";
-import { until } from "../../support/wait.js";
-import { RandomRequests, type Request, type Revisions } from "./random-requests.js";
+} from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { nextChance, seedPrng } from "../../../src/base/prng.ts";
+import { ApiClient, type WatchStream } from "../../support/api-client.ts";
+import { isRecent } from "../../support/etcd.ts";
+import { until } from "../../support/wait.ts";
+import { RandomRequests, type Request, type Revisions } from "./random-requests.ts";
 
 export type DifferentialOptions = {
   /** Synod's, then etcd's. Both stores are new. */

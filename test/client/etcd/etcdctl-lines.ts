@@ -1,5 +1,5 @@
 /** Command lines of etcdctl for the tests that compare outputs. Each list must run in order, on a new store. */
-import type { Line } from "./etcdctl.js";
+import type { Line } from "./etcdctl.ts";
 
 /** Every command that Synod serves. */
 export const LINES: readonly Line[] = [

@@ -2,18 +2,18 @@
 /** `etcdctl` prints the same whether it asks Synod or a real etcd, and `synodctl` prints what `etcdctl` prints. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CONNECTION_FLAGS } from "../../../src/tools/common/connect/options.js";
-import { ownFlags } from "../../../src/tools/common/frame/command.js";
-import { member } from "../../../src/tools/member/etcdctl-member.js";
-import { COMMANDS } from "../../../src/tools/programs/shared-commands.js";
-import { withCluster } from "../../support/cluster.js";
-import { LACKS_ETCD } from "../../support/etcd.js";
-import { runProgram, SYNODCTL } from "../../support/processes.js";
-import { withBoth } from "../../support/stores.js";
-import { until } from "../../support/wait.js";
-import { Etcdctl, LACKS_ETCDCTL, LACKS_RECENT_ETCDCTL, type Line, Synodctl } from "./etcdctl.js";
-import { asSynodctlPrints } from "./etcdctl-changes.js";
-import { AUTH_LINES, LINES, RECENT_LINES, SYNTAX_LINES } from "./etcdctl-lines.js";
+import { CONNECTION_FLAGS } from "../../../src/tools/common/connect/options.ts";
+import { ownFlags } from "../../../src/tools/common/frame/command.ts";
+import { member } from "../../../src/tools/member/etcdctl-member.ts";
+import { COMMANDS } from "../../../src/tools/programs/shared-commands.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { LACKS_ETCD } from "../../support/etcd.ts";
+import { runProgram, SYNODCTL } from "../../support/processes.ts";
+import { withBoth } from "../../support/stores.ts";
+import { until } from "../../support/wait.ts";
+import { Etcdctl, LACKS_ETCDCTL, LACKS_RECENT_ETCDCTL, type Line, Synodctl } from "./etcdctl.ts";
+import { asSynodctlPrints } from "./etcdctl-changes.ts";
+import { AUTH_LINES, LINES, RECENT_LINES, SYNTAX_LINES } from "./etcdctl-lines.ts";
 
 const SKIP = LACKS_RECENT_ETCDCTL || LACKS_ETCD;
 

@@ -1,7 +1,7 @@
 /** `etcdctl` as a user runs it; and what it prints, without what must differ from server to server. */
 import { spawnSync } from "node:child_process";
-import { ending, runProgram, SYNODCTL, startProgram } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
+import { ending, runProgram, SYNODCTL, startProgram } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
 
 /** Says what is missing, where it is. */
 export const LACKS_ETCDCTL = spawnSync("etcdctl", ["version"]).status === 0 ? false : "etcdctl is not installed (Debian: etcd-client)";

@@ -5,9 +5,9 @@ import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ROOT, type RunResult, runProgram } from "../../support/processes.js";
-import { type Servers, withServers } from "../../support/stores.js";
-import { GO } from "../languages/toolchains.js";
+import { ROOT, type RunResult, runProgram } from "../../support/processes.ts";
+import { type Servers, withServers } from "../../support/stores.ts";
+import { GO } from "../languages/toolchains.ts";
 
 /** Debian's own: another one first in the PATH would not have its packages. */
 const PYTHON = "/usr/bin/python3";

@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import { renameSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { FENCE_ID } from "../../../src/base/fence.js";
-import { etcdWithAllChecks, LACKS_ETCD } from "../../support/etcd.js";
-import { type RunResult, synod } from "../../support/processes.js";
-import { CHEAP_LOGINS, KINDS, ROOT_PASSWORD, type Servers, withServers } from "../../support/stores.js";
-import { until } from "../../support/wait.js";
+import { FENCE_ID } from "../../../src/base/fence.ts";
+import { etcdWithAllChecks, LACKS_ETCD } from "../../support/etcd.ts";
+import { type RunResult, synod } from "../../support/processes.ts";
+import { CHEAP_LOGINS, KINDS, ROOT_PASSWORD, type Servers, withServers } from "../../support/stores.ts";
+import { until } from "../../support/wait.ts";
 
 const ETCD = etcdWithAllChecks();
 const key = btoa("a");

@@ -5,10 +5,10 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Host } from "../../support/host.js";
-import { comparable, LACKS_RECENT_ETCDCTL } from "./etcdctl.js";
-import { asSynodctlPrints } from "./etcdctl-changes.js";
-import { LACKS_ETCD_35, play, type StoreName } from "./runbooks/play.js";
+import type { Host } from "../../support/host.ts";
+import { comparable, LACKS_RECENT_ETCDCTL } from "./etcdctl.ts";
+import { asSynodctlPrints } from "./etcdctl-changes.ts";
+import { LACKS_ETCD_35, play, type StoreName } from "./runbooks/play.ts";
 
 const FORMATS = ["simple", "json", "fields", "table", "protobuf"];
 const LEASE = "$($REAL/etcdctl lease grant 600 | cut -d' ' -f2)";

@@ -4,7 +4,7 @@
  */
 import { deepEqual, ok } from "node:assert/strict";
 import { createConnection } from "node:net";
-import { type Servers, testOnBoth } from "../../support/stores.js";
+import { type Servers, testOnBoth } from "../../support/stores.ts";
 
 const KEYS_A_TXN = 100;
 const PREFIX = { key: btoa("svc/"), range_end: btoa("svc0") };

@@ -1,7 +1,7 @@
 /** The spellings of a number in a JSON request. The answer to a question for a lease repeats the id that the server has read. */
 import { deepEqual } from "node:assert/strict";
-import { askHttp } from "../../support/http-ask.js";
-import { testOnBoth } from "../../support/stores.js";
+import { askHttp } from "../../support/http-ask.ts";
+import { testOnBoth } from "../../support/stores.ts";
 
 const REFUSED = 400;
 const IDS: Readonly<Record<string, string | number>> = {

@@ -7,10 +7,10 @@ import assert from "node:assert/strict";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CutNetwork } from "../../support/cut-network.js";
-import { networkTest } from "../../support/own-network.js";
-import { ending, runProgram, SYNOD, SYNODCTL, startLogged, synod } from "../../support/processes.js";
-import { until, within } from "../../support/wait.js";
+import { CutNetwork } from "../../support/cut-network.ts";
+import { networkTest } from "../../support/own-network.ts";
+import { ending, runProgram, SYNOD, SYNODCTL, startLogged, synod } from "../../support/processes.ts";
+import { until, within } from "../../support/wait.ts";
 
 await networkTest(import.meta.url, "kubeadm adds a learner, promotes it, and removes a member", 120_000, async () => {
   const network = new CutNetwork(2);

@@ -2,12 +2,12 @@
 /** Kubernetes' API server runs on Synod: what it relies on in the answers to its calls, one by one. The same holds for a real etcd. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Event_EventType } from "../../../src/api/gen/etcd/data_pb.js";
-import { KV, Lease, Maintenance, type RangeResponse, type TxnResponse, type WatchResponse } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { GRPC_STATUS } from "../../../src/grpc/terms/status.js";
-import { ApiClient } from "../../support/api-client.js";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { ApiServer, bytes, object } from "./kubernetes.js";
+import { Event_EventType } from "../../../src/api/gen/etcd/data_pb.ts";
+import { KV, Lease, Maintenance, type RangeResponse, type TxnResponse, type WatchResponse } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { GRPC_STATUS } from "../../../src/grpc/terms/status.ts";
+import { ApiClient } from "../../support/api-client.ts";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { ApiServer, bytes, object } from "./kubernetes.ts";
 
 const PODS = "/registry/pods/";
 /** So many clients one API server has, each connected to every server. */

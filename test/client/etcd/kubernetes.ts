@@ -7,9 +7,9 @@ import {
   type RangeResponse,
   type RequestOpSchema,
   type TxnResponse,
-} from "../../../src/api/gen/etcd/rpc_pb.js";
-import { prefixEnd } from "../../../src/core/kv/model.js";
-import type { ApiClient, WatchStream } from "../../support/api-client.js";
+} from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { prefixEnd } from "../../../src/core/kv/model.ts";
+import type { ApiClient, WatchStream } from "../../support/api-client.ts";
 
 type Op = MessageInitShape<typeof RequestOpSchema>;
 

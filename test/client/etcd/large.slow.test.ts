@@ -5,12 +5,12 @@ import { once } from "node:events";
 import { test } from "node:test";
 import { Client, credentials } from "@grpc/grpc-js";
 import { WebSocket } from "ws";
-import { KV } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { encode } from "../../../src/api/rpc/messages.js";
-import { pathOf } from "../../../src/grpc/terms/path.js";
-import { ApiClient } from "../../support/api-client.js";
-import { withCluster } from "../../support/cluster.js";
-import { until } from "../../support/wait.js";
+import { KV } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { encode } from "../../../src/api/rpc/messages.ts";
+import { pathOf } from "../../../src/grpc/terms/path.ts";
+import { ApiClient } from "../../support/api-client.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { until } from "../../support/wait.ts";
 
 const KEYS = 100;
 const VALUE = Buffer.alloc(800_000, "0123456");

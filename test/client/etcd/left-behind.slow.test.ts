@@ -2,15 +2,15 @@
 /** A server returns after the others have forced a new cluster. No quorum will ever serve it, so none of its clients may wait for one. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { Election } from "../../../src/api/gen/etcd/election_pb.js";
-import { Lock } from "../../../src/api/gen/etcd/lock_pb.js";
-import { KV, Lease, Maintenance, Watch } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { utf8Encode } from "../../../src/base/utf8.js";
-import { GRPC_STATUS } from "../../../src/grpc/terms/status.js";
-import { Visitor } from "../../server/rights/visitor.js";
-import { askHttp } from "../../support/http-ask.js";
-import { CHEAP_LOGINS, withServers } from "../../support/stores.js";
-import { until } from "../../support/wait.js";
+import { Election } from "../../../src/api/gen/etcd/election_pb.ts";
+import { Lock } from "../../../src/api/gen/etcd/lock_pb.ts";
+import { KV, Lease, Maintenance, Watch } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { utf8Encode } from "../../../src/base/utf8.ts";
+import { GRPC_STATUS } from "../../../src/grpc/terms/status.ts";
+import { Visitor } from "../../server/rights/visitor.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import { CHEAP_LOGINS, withServers } from "../../support/stores.ts";
+import { until } from "../../support/wait.ts";
 
 const name = utf8Encode("job");
 const WATCH = { requestUnion: { case: "createRequest", value: { key: name } } } as const;

@@ -3,14 +3,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { JsonValue } from "@bufbuild/protobuf";
-import { Election } from "../../../src/api/gen/etcd/election_pb.js";
-import { Lock } from "../../../src/api/gen/etcd/lock_pb.js";
-import { KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { ApiClient } from "../../support/api-client.js";
-import { withCluster } from "../../support/cluster.js";
-import { LACKS_ETCD } from "../../support/etcd.js";
-import { withBoth } from "../../support/stores.js";
-import { until } from "../../support/wait.js";
+import { Election } from "../../../src/api/gen/etcd/election_pb.ts";
+import { Lock } from "../../../src/api/gen/etcd/lock_pb.ts";
+import { KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { ApiClient } from "../../support/api-client.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { LACKS_ETCD } from "../../support/etcd.ts";
+import { withBoth } from "../../support/stores.ts";
+import { until } from "../../support/wait.ts";
 
 const { lock, unlock } = Lock.method;
 const { campaign, proclaim, resign, leader } = Election.method;

@@ -3,11 +3,11 @@
  * answers must be equal. Exits 1 at the first difference, and prints it. With --users several users ask.
  */
 import { parseArgs } from "node:util";
-import { etcdToCompare } from "../../support/etcd.js";
-import { flagsOf, numberOf } from "../../support/flags.js";
-import { withBoth } from "../../support/stores.js";
-import { compareWithEtcd, type Tally } from "./differential.js";
-import { compareUsers } from "./users-differential.js";
+import { etcdToCompare } from "../../support/etcd.ts";
+import { flagsOf, numberOf } from "../../support/flags.ts";
+import { withBoth } from "../../support/stores.ts";
+import { compareWithEtcd, type Tally } from "./differential.ts";
+import { compareUsers } from "./users-differential.ts";
 
 /** One pair of servers gets this many operations: later requests then meet a store that is not too full of history. */
 const OPERATIONS_A_SEED = 10_000;

@@ -5,10 +5,10 @@ import { createHash, randomBytes } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { withCluster } from "../../support/cluster.js";
-import { startSynod, synod } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
-import { Etcdctl, LACKS_ETCDCTL, Synodctl } from "./etcdctl.js";
+import { withCluster } from "../../support/cluster.ts";
+import { startSynod, synod } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
+import { Etcdctl, LACKS_ETCDCTL, Synodctl } from "./etcdctl.ts";
 
 /** Together they fill several chunks. */
 const VALUES = Array.from({ length: 5 }, () => randomBytes(300_000).toString("hex"));

@@ -10,10 +10,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
-import { LACKS_ETCD } from "../../support/etcd.js";
-import { ending, freePorts, ROOT, runProgram, SYNODCTL, startProgram, synod } from "../../support/processes.js";
-import { LACKS_ETCDCTL } from "./etcdctl.js";
-import { asSynodctlPrints } from "./etcdctl-changes.js";
+import { LACKS_ETCD } from "../../support/etcd.ts";
+import { ending, freePorts, ROOT, runProgram, SYNODCTL, startProgram, synod } from "../../support/processes.ts";
+import { LACKS_ETCDCTL } from "./etcdctl.ts";
+import { asSynodctlPrints } from "./etcdctl-changes.ts";
 
 const NAMES = ["a", "b", "c", "d"];
 const SYNOD_SERVER = [join(ROOT, "bin", "synod"), "server"];

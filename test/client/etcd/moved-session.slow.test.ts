@@ -1,11 +1,11 @@
 /** A client keeps running while an etcd takes over Synod's address. etcd ignores the numbers of a session. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { connect } from "../../../src/client/index.js";
-import { LACKS_ETCD } from "../../support/etcd.js";
-import { Relay } from "../../support/relay.js";
-import { withBoth } from "../../support/stores.js";
-import { until } from "../../support/wait.js";
+import { connect } from "../../../src/client/index.ts";
+import { LACKS_ETCD } from "../../support/etcd.ts";
+import { Relay } from "../../support/relay.ts";
+import { withBoth } from "../../support/stores.ts";
+import { until } from "../../support/wait.ts";
 
 test("a write whose answer is lost is repeated at Synod, but not at the etcd that follows it", { skip: LACKS_ETCD }, (t) =>
   withBoth(async (endpoints) => {

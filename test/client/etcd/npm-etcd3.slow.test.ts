@@ -2,10 +2,10 @@
 /** Node programs on the npm package etcd3 run on Synod, and go on while the servers that they talk to are killed. */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { type Etcd3, etcd3At, LACKS_ETCD3 } from "../../support/npm-etcd3.js";
-import { CHEAP_LOGINS, KINDS, lacks, withServers } from "../../support/stores.js";
-import { until, within } from "../../support/wait.js";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { type Etcd3, etcd3At, LACKS_ETCD3 } from "../../support/npm-etcd3.ts";
+import { CHEAP_LOGINS, KINDS, lacks, withServers } from "../../support/stores.ts";
+import { until, within } from "../../support/wait.ts";
 
 const LINGER_MS = 5000;
 /** The client knows these of the three servers: once each was killed, so was the one that it talked to. */

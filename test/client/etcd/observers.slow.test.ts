@@ -1,14 +1,14 @@
 /** The cost of observers of an election to a real server: little memory while they wait, and nothing once they are gone. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Election, LeaderRequestSchema } from "../../../src/api/gen/etcd/election_pb.js";
-import { encode } from "../../../src/api/rpc/messages.js";
-import { splitAddress } from "../../../src/base/address.js";
-import type { ClientStream } from "../../../src/grpc/channel.js";
-import { connect } from "../../../src/grpc/client.js";
-import { pathOf } from "../../../src/grpc/terms/path.js";
-import { withCluster } from "../../support/cluster.js";
-import { until } from "../../support/wait.js";
+import { Election, LeaderRequestSchema } from "../../../src/api/gen/etcd/election_pb.ts";
+import { encode } from "../../../src/api/rpc/messages.ts";
+import { splitAddress } from "../../../src/base/address.ts";
+import type { ClientStream } from "../../../src/grpc/channel.ts";
+import { connect } from "../../../src/grpc/client.ts";
+import { pathOf } from "../../../src/grpc/terms/path.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { until } from "../../support/wait.ts";
 
 const REQUEST = encode(LeaderRequestSchema, { name: Buffer.from("hall") });
 /** Enough that their copies would far outweigh garbage that is not collected yet. */

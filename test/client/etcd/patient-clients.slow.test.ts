@@ -2,13 +2,13 @@
 /** A loss of quorum that outlasts the request timeout many times: etcdctl waits it out, and Synod's own client is refused at once. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { connect, type StoreError } from "../../../src/client/index.js";
-import { withCluster } from "../../support/cluster.js";
-import { RawChannel } from "../../support/grpc-call.js";
-import { askHttp } from "../../support/http-ask.js";
-import { CHEAP_LOGINS, ROOT_PASSWORD, testOnBoth, withServers } from "../../support/stores.js";
-import { pause, until } from "../../support/wait.js";
-import { Etcdctl, LACKS_ETCDCTL } from "./etcdctl.js";
+import { connect, type StoreError } from "../../../src/client/index.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { RawChannel } from "../../support/grpc-call.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import { CHEAP_LOGINS, ROOT_PASSWORD, testOnBoth, withServers } from "../../support/stores.ts";
+import { pause, until } from "../../support/wait.ts";
+import { Etcdctl, LACKS_ETCDCTL } from "./etcdctl.ts";
 
 const REQUEST_TIMEOUT_MS = 1000;
 /** The length of the outage. Go's client makes 100 attempts, which take 5 s if each is refused at once. */

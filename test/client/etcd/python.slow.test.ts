@@ -8,10 +8,10 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { ROOT, runProgram, spawnProgram } from "../../support/processes.js";
-import { Running } from "../../support/running.js";
-import { CHEAP_LOGINS, ROOT_PASSWORD, type Servers, testOnBoth, withServers } from "../../support/stores.js";
-import { pause, until } from "../../support/wait.js";
+import { ROOT, runProgram, spawnProgram } from "../../support/processes.ts";
+import { Running } from "../../support/running.ts";
+import { CHEAP_LOGINS, ROOT_PASSWORD, type Servers, testOnBoth, withServers } from "../../support/stores.ts";
+import { pause, until } from "../../support/wait.ts";
 
 /** Debian's own: another one first in the PATH would not have its packages. */
 const PYTHON = "/usr/bin/python3";

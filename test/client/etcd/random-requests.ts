@@ -18,9 +18,9 @@ import {
   type TxnRequestSchema,
   WatchCreateRequest_FilterType,
   type WatchCreateRequestSchema,
-} from "../../../src/api/gen/etcd/rpc_pb.js";
-import { nextChance, nextInt, type Prng } from "../../../src/base/prng.js";
-import { prefixEnd } from "../../../src/core/kv/model.js";
+} from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { nextChance, nextInt, type Prng } from "../../../src/base/prng.ts";
+import { prefixEnd } from "../../../src/core/kv/model.ts";
 
 /** The revisions that the store is known to have: others are drawn around these. */
 export type Revisions = { readonly revision: number; readonly compacted: number };

@@ -1,12 +1,12 @@
 /** Random requests of etcd's Auth service over few names, and of the services that random-requests.ts leaves out. */
 
-import { Permission_Type } from "../../../src/api/gen/etcd/auth_pb.js";
-import { Election } from "../../../src/api/gen/etcd/election_pb.js";
-import { Lock } from "../../../src/api/gen/etcd/lock_pb.js";
-import { Auth, Cluster, Lease, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { nextChance, type Prng } from "../../../src/base/prng.js";
-import { call, pick, type RandomRequests, type Request } from "./random-requests.js";
-import { isDoubledByEtcd, type Range } from "./users-exceptions.js";
+import { Permission_Type } from "../../../src/api/gen/etcd/auth_pb.ts";
+import { Election } from "../../../src/api/gen/etcd/election_pb.ts";
+import { Lock } from "../../../src/api/gen/etcd/lock_pb.ts";
+import { Auth, Cluster, Lease, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { nextChance, type Prng } from "../../../src/base/prng.ts";
+import { call, pick, type RandomRequests, type Request } from "./random-requests.ts";
+import { isDoubledByEtcd, type Range } from "./users-exceptions.ts";
 
 export const USERS = ["root", "ann", "bob", "çé 名"];
 const ROLES = ["root", "staff", "guest", "a/b"];

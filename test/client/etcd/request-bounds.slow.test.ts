@@ -1,11 +1,11 @@
 /** Requests near the bounds that keep them cheap: the innocent are served as by etcd, and the others are told why not. */
 import { equal, match, rejects } from "node:assert/strict";
-import { Election } from "../../../src/api/gen/etcd/election_pb.js";
-import { Auth, Cluster } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { NAME_BYTES_MAX } from "../../../src/api/rpc/request-bounds.js";
-import { pathOf } from "../../../src/grpc/terms/path.js";
-import { Visitor } from "../../server/rights/visitor.js";
-import { testOnBoth } from "../../support/stores.js";
+import { Election } from "../../../src/api/gen/etcd/election_pb.ts";
+import { Auth, Cluster } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { NAME_BYTES_MAX } from "../../../src/api/rpc/request-bounds.ts";
+import { pathOf } from "../../../src/grpc/terms/path.ts";
+import { Visitor } from "../../server/rights/visitor.ts";
+import { testOnBoth } from "../../support/stores.ts";
 
 const NAME = "n".repeat(NAME_BYTES_MAX);
 

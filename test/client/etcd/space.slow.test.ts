@@ -2,10 +2,10 @@
 /** A store of three servers fills up and gets room again, as an operator sees it through etcdctl, `synod status` and the log. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withCluster } from "../../support/cluster.js";
-import { synod } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
-import { Etcdctl, LACKS_ETCDCTL } from "./etcdctl.js";
+import { withCluster } from "../../support/cluster.ts";
+import { synod } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
+import { Etcdctl, LACKS_ETCDCTL } from "./etcdctl.ts";
 
 const QUOTA_BYTES = 100_000;
 /** Three of these fill 90 % of the quota. */

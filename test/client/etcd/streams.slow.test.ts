@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
-import { KV, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { ApiClient } from "../../support/api-client.js";
-import { etcdWithAllChecks, isRecent } from "../../support/etcd.js";
-import { withBoth } from "../../support/stores.js";
-import { caughtUp, seenBy, streamedRange } from "./differential.js";
+import { KV, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { ApiClient } from "../../support/api-client.ts";
+import { etcdWithAllChecks, isRecent } from "../../support/etcd.ts";
+import { withBoth } from "../../support/stores.ts";
+import { caughtUp, seenBy, streamedRange } from "./differential.ts";
 
 const ETCD = etcdWithAllChecks();
 const skip = !isRecent(ETCD?.version ?? "") && "needs etcd 3.7: set SYNOD_ETCD, or run `npm run check -- differential` once";

@@ -3,9 +3,9 @@
  * same, but for `EXCEPTIONS`. Throws at the first difference.
  */
 import { create, type JsonObject } from "@bufbuild/protobuf";
-import { Auth, Watch } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { nextChance, type Prng, seedPrng } from "../../../src/base/prng.js";
-import { ApiClient } from "../../support/api-client.js";
+import { Auth, Watch } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { nextChance, type Prng, seedPrng } from "../../../src/base/prng.ts";
+import { ApiClient } from "../../support/api-client.ts";
 import {
   areRecent,
   comparable,
@@ -14,10 +14,10 @@ import {
   nameOtherFaults,
   type Tally,
   withoutLeasesOfKeys,
-} from "./differential.js";
-import { call, pick, RandomRequests, type Request } from "./random-requests.js";
-import { RandomUsers, USERS } from "./random-users.js";
-import { EXCEPTIONS, hasEmptyRange } from "./users-exceptions.js";
+} from "./differential.ts";
+import { call, pick, RandomRequests, type Request } from "./random-requests.ts";
+import { RandomUsers, USERS } from "./random-users.ts";
+import { EXCEPTIONS, hasEmptyRange } from "./users-exceptions.ts";
 
 /** Callers besides `USERS`: one never logs in, the other has a token that no server gave out. */
 const STRANGERS = ["nobody", "forger"];

@@ -1,5 +1,5 @@
 /** Every case in which Synod, with users, answers differently from etcd 3.5.30 or 3.7. */
-import type { Request } from "./random-requests.js";
+import type { Request } from "./random-requests.ts";
 
 export type Range = { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };
 

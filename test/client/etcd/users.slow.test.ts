@@ -2,10 +2,10 @@
 /** A short run of the comparison with etcd while users are on; `npm run check -- differential --users` makes a long one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Auth } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { etcdWithAllChecks } from "../../support/etcd.js";
-import { withBoth } from "../../support/stores.js";
-import { compareUsers } from "./users-differential.js";
+import { Auth } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { etcdWithAllChecks } from "../../support/etcd.ts";
+import { withBoth } from "../../support/stores.ts";
+import { compareUsers } from "./users-differential.ts";
 
 const OPERATIONS = 3000;
 const ETCD = etcdWithAllChecks();

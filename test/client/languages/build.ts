@@ -1,6 +1,6 @@
 /** Fetches and builds the pinned clients, so that no test waits for that. */
 import { basename } from "node:path";
-import { built, GO, JAVA, PYTHON } from "./toolchains.js";
+import { built, GO, JAVA, PYTHON } from "./toolchains.ts";
 
 await Promise.all(
   [GO, PYTHON, JAVA].map(async (toolchain) =>

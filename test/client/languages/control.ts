@@ -1,7 +1,7 @@
 /** Runs a client's test on three members of Synod, and on three of etcd as the control: what fails on both is a fault of the test. */
 import { type TestContext, test } from "node:test";
-import { KINDS, type Servers, type StoreOptions, withServers } from "../../support/stores.js";
-import { built, lacksVersion, type Toolchain } from "./toolchains.js";
+import { KINDS, type Servers, type StoreOptions, withServers } from "../../support/stores.ts";
+import { built, lacksVersion, type Toolchain } from "./toolchains.ts";
 
 /** The first release with RangeStream. */
 const CONTROL_VERSION_MIN = "3.7";

@@ -4,10 +4,10 @@ import { equal, match } from "node:assert/strict";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
-import { GRPC_STATUS } from "../../../src/grpc/terms/status.js";
-import { ending, spawnProgram } from "../../support/processes.js";
-import { withServers } from "../../support/stores.js";
-import { built, GO, JAVA, PYTHON } from "./toolchains.js";
+import { GRPC_STATUS } from "../../../src/grpc/terms/status.ts";
+import { ending, spawnProgram } from "../../support/processes.ts";
+import { withServers } from "../../support/stores.ts";
+import { built, GO, JAVA, PYTHON } from "./toolchains.ts";
 
 /** Far more megabytes than any of the libraries reads ahead. */
 const KEYS = 100;

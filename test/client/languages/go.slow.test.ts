@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { ending, spawnProgram } from "../../support/processes.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { QUICK_PROGRESS, testWithControl } from "./control.js";
-import { GO } from "./toolchains.js";
+import { ending, spawnProgram } from "../../support/processes.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { QUICK_PROGRESS, testWithControl } from "./control.ts";
+import { GO } from "./toolchains.ts";
 
 useDefaultTimeouts();
 

@@ -2,9 +2,9 @@
 /** jetcd, and Java's own HttpClient at the JSON gateway. The steps are in java/. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { runProgram } from "../../support/processes.js";
-import { testWithControl } from "./control.js";
-import { JAVA } from "./toolchains.js";
+import { runProgram } from "../../support/processes.ts";
+import { testWithControl } from "./control.ts";
+import { JAVA } from "./toolchains.ts";
 
 /** Java compiles the program first. */
 const RUN_MS_MAX = 180_000;

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT, runProgram } from "../../support/processes.js";
-import type { Servers } from "../../support/stores.js";
-import { QUICK_PROGRESS, testWithControl } from "./control.js";
-import { GO } from "./toolchains.js";
+import { ROOT, runProgram } from "../../support/processes.ts";
+import type { Servers } from "../../support/stores.ts";
+import { QUICK_PROGRESS, testWithControl } from "./control.ts";
+import { GO } from "./toolchains.ts";
 
 const RUN_MS_MAX = 600_000;
 /** The suite retries no call, so a stall of a busy machine must not start an election. Synod's test servers are as patient. */

@@ -2,11 +2,11 @@
 /** The current Patroni, and OpenStack's tooz and etcd3gw, which all use the JSON gateway. The steps are in python/. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { runProgram } from "../../support/processes.js";
-import { CHEAP_LOGINS, type Servers } from "../../support/stores.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { testWithControl } from "./control.js";
-import { PYTHON } from "./toolchains.js";
+import { runProgram } from "../../support/processes.ts";
+import { CHEAP_LOGINS, type Servers } from "../../support/stores.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { testWithControl } from "./control.ts";
+import { PYTHON } from "./toolchains.ts";
 
 useDefaultTimeouts();
 

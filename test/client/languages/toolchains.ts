@@ -5,9 +5,9 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import { isAtLeast } from "../../support/etcd.js";
-import { ROOT, runProgram } from "../../support/processes.js";
-import { buildCache } from "../../support/release.js";
+import { isAtLeast } from "../../support/etcd.ts";
+import { ROOT, runProgram } from "../../support/processes.ts";
+import { buildCache } from "../../support/release.ts";
 
 /** Go compiles much of Kubernetes. */
 const STEP_MS_MAX = 1_800_000;

@@ -7,15 +7,15 @@ import type { ChildProcess } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import type { Client } from "../../../src/client/index.js";
-import { askHttp } from "../../support/http-ask.js";
-import { ending, freePorts, runProgram, startProgram } from "../../support/processes.js";
-import { type Servers, testOnBoth } from "../../support/stores.js";
-import { pause, until, within } from "../../support/wait.js";
-import { Examples } from "./examples.js";
-import { eventually, patient, queued } from "./faults/cast.js";
-import { THREE } from "./faults/outage.js";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import type { Client } from "../../../src/client/index.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import { ending, freePorts, runProgram, startProgram } from "../../support/processes.ts";
+import { type Servers, testOnBoth } from "../../support/stores.ts";
+import { pause, until, within } from "../../support/wait.ts";
+import { Examples } from "./examples.ts";
+import { eventually, patient, queued } from "./faults/cast.ts";
+import { THREE } from "./faults/outage.ts";
 
 /** A running example, and all that it has printed. */
 type Instance = { readonly child: ChildProcess; output: string };

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buildSync, transformSync } from "esbuild";
-import { ROOT, type RunResult, runProgram } from "../../support/processes.js";
+import { ROOT, type RunResult, runProgram } from "../../support/processes.ts";
 
 const PAGES = ["docs/develop/client.md", "docs/develop/queue.md", "docs/etcd/etcd3.md"];
 const LIBRARY = join(ROOT, "src/client/index.ts");

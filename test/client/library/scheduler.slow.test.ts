@@ -6,13 +6,13 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, test } from "node:test";
-import { json } from "../../../src/client/index.js";
-import { ending, startProgram } from "../../support/processes.js";
-import { testOnBoth } from "../../support/stores.js";
-import { pause, until, within } from "../../support/wait.js";
-import { Examples } from "./examples.js";
-import { eventually, patient } from "./faults/cast.js";
-import { THREE } from "./faults/outage.js";
+import { json } from "../../../src/client/index.ts";
+import { ending, startProgram } from "../../support/processes.ts";
+import { testOnBoth } from "../../support/stores.ts";
+import { pause, until, within } from "../../support/wait.ts";
+import { Examples } from "./examples.ts";
+import { eventually, patient } from "./faults/cast.ts";
+import { THREE } from "./faults/outage.ts";
 
 const EVERY_MS = 250;
 

@@ -5,16 +5,16 @@
  */
 import { equal } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { askHttp } from "../../support/http-ask.js";
-import { freePorts } from "../../support/processes.js";
-import { Relay } from "../../support/relay.js";
-import { type Servers, withServers } from "../../support/stores.js";
-import { until } from "../../support/wait.js";
-import { LACKS_ETCDCTL } from "../etcd/etcdctl.js";
-import { eventually, patient } from "../library/faults/cast.js";
-import { watchStreamsAt } from "../library/faults/stream-counts.js";
-import { CA, documented, lacksProgram, type Program, TLS, withProxy } from "./proxy.js";
-import { COMMANDS, ETCDCTL, PROGRAMS, type Site, type User } from "./users.js";
+import { askHttp } from "../../support/http-ask.ts";
+import { freePorts } from "../../support/processes.ts";
+import { Relay } from "../../support/relay.ts";
+import { type Servers, withServers } from "../../support/stores.ts";
+import { until } from "../../support/wait.ts";
+import { LACKS_ETCDCTL } from "../etcd/etcdctl.ts";
+import { eventually, patient } from "../library/faults/cast.ts";
+import { watchStreamsAt } from "../library/faults/stream-counts.ts";
+import { CA, documented, lacksProgram, type Program, TLS, withProxy } from "./proxy.ts";
+import { COMMANDS, ETCDCTL, PROGRAMS, type Site, type User } from "./users.ts";
 
 const USERS = [...PROGRAMS, ...COMMANDS];
 const CLUSTER = { size: 3, byEtcdFlags: true, ca: CA, etcdFlags: ["--cert-file", TLS.cert, "--key-file", TLS.key] };

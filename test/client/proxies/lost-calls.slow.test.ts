@@ -4,13 +4,13 @@ import { equal, match } from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { Client } from "../../../src/client/index.js";
-import { ArchiverProcess } from "../../support/archiver.js";
-import { spawnSynod } from "../../support/processes.js";
-import { Running } from "../../support/running.js";
-import { type Kind, lacks, withServers } from "../../support/stores.js";
-import { CallProxy } from "../library/faults/call-proxy.js";
-import { eventually, patient } from "../library/faults/cast.js";
+import type { Client } from "../../../src/client/index.ts";
+import { ArchiverProcess } from "../../support/archiver.ts";
+import { spawnSynod } from "../../support/processes.ts";
+import { Running } from "../../support/running.ts";
+import { type Kind, lacks, withServers } from "../../support/stores.ts";
+import { CallProxy } from "../library/faults/call-proxy.ts";
+import { eventually, patient } from "../library/faults/cast.ts";
 
 const start = (words: string, endpoint: string) =>
   new Running(spawnSynod([...words.split(" "), `--endpoints=${endpoint}`, "--command-timeout=3s"]));

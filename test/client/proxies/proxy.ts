@@ -3,10 +3,10 @@ import { ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { copyFileSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { dial } from "../../support/byte-stream.js";
-import type { Cluster } from "../../support/cluster.js";
-import { ending, freePorts, ROOT, startLogged } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
+import { dial } from "../../support/byte-stream.ts";
+import type { Cluster } from "../../support/cluster.ts";
+import { ending, freePorts, ROOT, startLogged } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
 
 const testdata = (name: string): string => join(ROOT, "src", "grpc", "testdata", name);
 export const TLS = { ca: testdata("ca.pem"), cert: testdata("server.pem"), key: testdata("server-key.pem") };

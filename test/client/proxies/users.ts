@@ -2,14 +2,14 @@
 import { equal, ok } from "node:assert/strict";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { type Client, connect } from "../../../src/client/index.js";
-import { ArchiverProcess } from "../../support/archiver.js";
-import { freePorts, SYNOD, spawnProgram, spawnSynod } from "../../support/processes.js";
-import { Running } from "../../support/running.js";
-import { restoring, runTool } from "../../support/snapshots.js";
-import { pause, within } from "../../support/wait.js";
-import { eventually, patient, queued, Reader } from "../library/faults/cast.js";
-import { CA, TLS } from "./proxy.js";
+import { type Client, connect } from "../../../src/client/index.ts";
+import { ArchiverProcess } from "../../support/archiver.ts";
+import { freePorts, SYNOD, spawnProgram, spawnSynod } from "../../support/processes.ts";
+import { Running } from "../../support/running.ts";
+import { restoring, runTool } from "../../support/snapshots.ts";
+import { pause, within } from "../../support/wait.ts";
+import { eventually, patient, queued, Reader } from "../library/faults/cast.ts";
+import { CA, TLS } from "./proxy.ts";
 
 /** `proxy` and `healthy` are addresses. `direct` is a client of the healthy server. */
 export type Site = {

@@ -6,10 +6,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse } from "yaml";
-import { startServer } from "../../../src/main/embedded/index.js";
-import { askHttp } from "../../support/http-ask.js";
-import { SYNOD } from "../../support/processes.js";
-import { ALERTS, ARCHIVE_ALERTS, BACKUP_ALERTS, missing, output } from "./tools.js";
+import { startServer } from "../../../src/main/embedded/index.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import { SYNOD } from "../../support/processes.ts";
+import { ALERTS, ARCHIVE_ALERTS, BACKUP_ALERTS, missing, output } from "./tools.ts";
 
 const skip = missing("promtool");
 /** The clock of promtool begins at 0. */

@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { parse } from "yaml";
-import { Garage, LACKS_GARAGE } from "../../support/garage.js";
-import { ending, freePorts, SECRET, SYNOD, startProgram, startSynod } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
-import { ARCHIVE_ALERTS, CHART, missing, output } from "./tools.js";
+import { Garage, LACKS_GARAGE } from "../../support/garage.ts";
+import { ending, freePorts, SECRET, SYNOD, startProgram, startSynod } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
+import { ARCHIVE_ALERTS, CHART, missing, output } from "./tools.ts";
 
 test("the chart's archiver gets in and has the metrics of its alerts, and the job verifies", {
   skip: missing("helm") || LACKS_GARAGE,

@@ -5,12 +5,12 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Client, connect } from "../../../src/client/index.js";
-import { SYNOD } from "../../support/processes.js";
-import { pause } from "../../support/wait.js";
-import { IMAGE } from "./image.js";
-import { addVolumes, create, eventually, field, folderOf, killContainer, kubectl } from "./node.js";
-import { CHART, output, run, step } from "./tools.js";
+import { type Client, connect } from "../../../src/client/index.ts";
+import { SYNOD } from "../../support/processes.ts";
+import { pause } from "../../support/wait.ts";
+import { IMAGE } from "./image.ts";
+import { addVolumes, create, eventually, field, folderOf, killContainer, kubectl } from "./node.ts";
+import { CHART, output, run, step } from "./tools.ts";
 
 const FOUNDERS = ["synod-0", "synod-1", "synod-2"];
 const SERVICE = "synod.default.svc.cluster.local";

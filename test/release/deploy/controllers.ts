@@ -6,12 +6,12 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fail } from "../../support/flags.js";
-import { freePorts, ROOT, startLogged } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
-import { startKubernetes } from "./kubernetes.js";
-import { BAD_IMAGE, isReady, MadeUpNodes, type Pod } from "./made-up-nodes.js";
-import { CHART, missing, output, step } from "./tools.js";
+import { fail } from "../../support/flags.ts";
+import { freePorts, ROOT, startLogged } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
+import { startKubernetes } from "./kubernetes.ts";
+import { BAD_IMAGE, isReady, MadeUpNodes, type Pod } from "./made-up-nodes.ts";
+import { CHART, missing, output, step } from "./tools.ts";
 
 /** Its chart lets servers share a node, and has no check before an upgrade. */
 const RELEASE = "63da72f3";

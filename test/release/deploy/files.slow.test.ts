@@ -5,12 +5,12 @@ import { devNull, tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { parse, parseAllDocuments } from "yaml";
-import { differingSettings } from "../../../src/api/operator/differences.js";
-import { resolve } from "../../../src/main/settings/sources/testing/resolve.js";
-import { rowsOf } from "../../../src/main/testing/settings-row.js";
-import { ROOT, runProgram, synod } from "../../support/processes.js";
-import { LAST_RELEASE } from "../../support/release.js";
-import { ALERTS, ARCHIVE_ALERTS, CHART, DEPLOY, missing, output } from "./tools.js";
+import { differingSettings } from "../../../src/api/operator/differences.ts";
+import { resolve } from "../../../src/main/settings/sources/testing/resolve.ts";
+import { rowsOf } from "../../../src/main/testing/settings-row.ts";
+import { ROOT, runProgram, synod } from "../../support/processes.ts";
+import { LAST_RELEASE } from "../../support/release.ts";
+import { ALERTS, ARCHIVE_ALERTS, CHART, DEPLOY, missing, output } from "./tools.ts";
 
 /** On systemd's scale from 0 to 100, where a unit without protection has over 90. */
 const EXPOSURE_MAX = 20;

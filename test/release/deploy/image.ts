@@ -1,8 +1,8 @@
 /** Builds deploy/Dockerfile, and the other images that the checks run. None is pulled: the base is Debian with this machine's Node.js. */
 import { existsSync, mkdirSync, realpathSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { ROOT } from "../../support/processes.js";
-import { DEPLOY, output, run, step } from "./tools.js";
+import { ROOT } from "../../support/processes.ts";
+import { DEPLOY, output, run, step } from "./tools.ts";
 
 export const IMAGE = "localhost/synod:1";
 export const archiveIn = (cache: string): string => join(cache, "synod.tar");

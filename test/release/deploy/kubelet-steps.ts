@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
-import { isAtLeast } from "../../support/etcd.js";
-import { ROOT, SYNOD } from "../../support/processes.js";
-import { chartSteps } from "./chart-steps.js";
-import { IMAGE } from "./image.js";
-import { eventually, field, importImage, importProgram, initCluster, killContainer, kubectl, NODE, startContainerd } from "./node.js";
-import { output, run, step } from "./tools.js";
+import { isAtLeast } from "../../support/etcd.ts";
+import { ROOT, SYNOD } from "../../support/processes.ts";
+import { chartSteps } from "./chart-steps.ts";
+import { IMAGE } from "./image.ts";
+import { eventually, field, importImage, importProgram, initCluster, killContainer, kubectl, NODE, startContainerd } from "./node.ts";
+import { output, run, step } from "./tools.ts";
 
 const STORE = `--namespace=kube-system pod/etcd-${NODE}`;
 const MANIFEST = "/etc/kubernetes/manifests/etcd.yaml";

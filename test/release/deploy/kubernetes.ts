@@ -1,9 +1,9 @@
 /** A real API server on the loopback interface, with a Synod as its store. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { startServer } from "../../../src/main/embedded/index.js";
-import { ApiServer } from "../../support/api-server.js";
-import { output } from "./tools.js";
+import { startServer } from "../../../src/main/embedded/index.ts";
+import { ApiServer } from "../../support/api-server.ts";
+import { output } from "./tools.ts";
 
 /** Starts it, and points helm and kubectl at it. */
 export async function startKubernetes(folder: string, port: number): Promise<ApiServer> {

@@ -7,11 +7,11 @@ import { once } from "node:events";
 import { mkdirSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { CutNetwork } from "../../support/cut-network.js";
-import { Host, type Variables } from "../../support/host.js";
-import { ROOT } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
-import { cgroupsNamed, removeCgroup } from "./sandbox.js";
+import { CutNetwork } from "../../support/cut-network.ts";
+import { Host, type Variables } from "../../support/host.ts";
+import { ROOT } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
+import { cgroupsNamed, removeCgroup } from "./sandbox.ts";
 
 /** CutNetwork has given this run a /run of its own. */
 const SCRATCH = "/run/machines";

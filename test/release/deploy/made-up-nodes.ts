@@ -2,8 +2,8 @@
  * Nodes and volumes that exist only in the API server, and a stand-in for their kubelets. No container runs: a job succeeds at once, and
  * a server is ready if it is not broken and a majority of three is not either.
  */
-import type { ApiServer } from "../../support/api-server.js";
-import { pause } from "../../support/wait.js";
+import type { ApiServer } from "../../support/api-server.ts";
+import { pause } from "../../support/wait.ts";
 
 export const BAD_IMAGE = "synod:bad";
 const QUORUM = 2;

@@ -3,12 +3,12 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { fail, flagsOf } from "../../support/flags.js";
-import { archiveIn, buildImage } from "./image.js";
-import { kubeadmSteps, kubeletSteps } from "./kubelet-steps.js";
-import { podmanSteps } from "./podman-steps.js";
-import { runInSandbox, SCRATCH, whyNoSandbox } from "./sandbox.js";
-import { missing, type Tool } from "./tools.js";
+import { fail, flagsOf } from "../../support/flags.ts";
+import { archiveIn, buildImage } from "./image.ts";
+import { kubeadmSteps, kubeletSteps } from "./kubelet-steps.ts";
+import { podmanSteps } from "./podman-steps.ts";
+import { runInSandbox, SCRATCH, whyNoSandbox } from "./sandbox.ts";
+import { missing, type Tool } from "./tools.ts";
 
 const USAGE = `npm run check -- deploy [--only build|podman|kubelet|kubeadm] [--node PROGRAM] [--image FOLDER]
   --node   the Node.js of the image

@@ -5,11 +5,11 @@
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { startLogged } from "../../support/processes.js";
-import { pause, until } from "../../support/wait.js";
-import { assemble, pathOf } from "./image.js";
-import { SCRATCH } from "./sandbox.js";
-import { output, run } from "./tools.js";
+import { startLogged } from "../../support/processes.ts";
+import { pause, until } from "../../support/wait.ts";
+import { assemble, pathOf } from "./image.ts";
+import { SCRATCH } from "./sandbox.ts";
+import { output, run } from "./tools.ts";
 
 export const NODE = "node0";
 const ADDRESS = "10.93.0.1";

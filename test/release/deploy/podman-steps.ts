@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { CACHE_HITS, COUNT_CACHE_HITS } from "../../support/cache-hits.js";
-import { runProgram, startLogged } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
-import { IMAGE, ownLimits } from "./image.js";
-import { DEPLOY, output, run, step } from "./tools.js";
+import { CACHE_HITS, COUNT_CACHE_HITS } from "../../support/cache-hits.ts";
+import { runProgram, startLogged } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
+import { IMAGE, ownLimits } from "./image.ts";
+import { DEPLOY, output, run, step } from "./tools.ts";
 
 const SOCKET = "unix:///run/podman.sock";
 const PORTS = { synod1: 2379, synod2: 22379, synod3: 32379 };

@@ -4,12 +4,12 @@
  * the packed package. Only `scp` and `apt-get` have stand-ins, because the machines have no logins and no mirror.
  */
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
-import type { Host } from "../../support/host.js";
-import { networkTest } from "../../support/own-network.js";
-import { until } from "../../support/wait.js";
-import { blockWith, filled, Manual } from "../../tools/drills/pages.js";
-import { Machines } from "./machines.js";
-import { missing } from "./tools.js";
+import type { Host } from "../../support/host.ts";
+import { networkTest } from "../../support/own-network.ts";
+import { until } from "../../support/wait.ts";
+import { blockWith, filled, Manual } from "../../tools/drills/pages.ts";
+import { Machines } from "./machines.ts";
+import { missing } from "./tools.ts";
 
 const DRILL_MS = 600_000;
 const STAND_INS = `

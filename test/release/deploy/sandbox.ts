@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
-import { until } from "../../support/wait.js";
+import { until } from "../../support/wait.ts";
 
 /** An empty folder in the sandbox. */
 export const SCRATCH = "/var/lib/check";

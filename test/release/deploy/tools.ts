@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { ROOT, type RunOptions, runProgram } from "../../support/processes.js";
+import { ROOT, type RunOptions, runProgram } from "../../support/processes.ts";
 
 export const DEPLOY = join(ROOT, "deploy");
 export const CHART = join(DEPLOY, "chart");

@@ -4,18 +4,18 @@
  */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { diagnose } from "../../../src/api/operator/diagnosis.js";
-import { laxAccess } from "../../../src/api/operator/differences.js";
-import type { ServerRow } from "../../../src/api/operator/gather.js";
-import { type Init, paxos, refusing, row, silent } from "../../../src/api/operator/testing/answers.js";
-import { explain, type Problem } from "../../../src/api/operator/verdict.js";
-import { textOf } from "../../../src/main/http/metrics/exposition.js";
-import { verdictMetrics } from "../../../src/main/http/metrics/verdict-metrics.js";
-import { withCluster } from "../../support/cluster.js";
-import { askHttp } from "../../support/http-ask.js";
-import { synod } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
-import { ALERTS, missing, output } from "./tools.js";
+import { diagnose } from "../../../src/api/operator/diagnosis.ts";
+import { laxAccess } from "../../../src/api/operator/differences.ts";
+import type { ServerRow } from "../../../src/api/operator/gather.ts";
+import { type Init, paxos, refusing, row, silent } from "../../../src/api/operator/testing/answers.ts";
+import { explain, type Problem } from "../../../src/api/operator/verdict.ts";
+import { textOf } from "../../../src/main/http/metrics/exposition.ts";
+import { verdictMetrics } from "../../../src/main/http/metrics/verdict-metrics.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import { synod } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
+import { ALERTS, missing, output } from "./tools.ts";
 
 const skip = missing("promtool");
 

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
-import { ROOT } from "../../support/processes.js";
+import { ROOT } from "../../support/processes.ts";
 
 const { checkConstants, COMMON } = await import(pathToFileURL(join(ROOT, "scripts/build.js")).href);
 

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { posix } from "node:path";
 import { test } from "node:test";
-import { readTexts } from "./texts.js";
+import { readTexts } from "./texts.ts";
 
 /** Each file with the files that it imports. */
 type Imports = ReadonlyMap<string, readonly string[]>;

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { join, relative } from "node:path";
 import { test } from "node:test";
 import ts from "typescript";
-import { root } from "./texts.js";
+import { root } from "./texts.ts";
 
 const parsed = new Map<string, ts.SourceFile | undefined>();
 

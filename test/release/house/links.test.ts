@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { readTexts, root } from "./texts.js";
+import { readTexts, root } from "./texts.ts";
 
 const texts = readTexts();
 const pages = texts.filter(({ path }) => path.endsWith(".md")).map(({ path, text }) => ({ path, prose: text.replace(/```.*?```/gs, "") }));

@@ -1,10 +1,10 @@
 /** Whoever has only the package `synod` can type each command that docs/operate or printed advice names. */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { allFlags } from "../../../src/tools/common/frame/command.js";
-import { findCommand, leadingFlags, syntaxOf } from "../../../src/tools/common/frame/parse.js";
-import { SYNOD } from "../../../src/tools/programs/program.js";
-import { readTexts, type Text } from "./texts.js";
+import { allFlags } from "../../../src/tools/common/frame/command.ts";
+import { findCommand, leadingFlags, syntaxOf } from "../../../src/tools/common/frame/parse.ts";
+import { SYNOD } from "../../../src/tools/programs/program.ts";
+import { readTexts, type Text } from "./texts.ts";
 
 /** The words after `synod`, up to a character that ends a command. For helm and kubectl, `synod` is the name of a release or an object. */
 const COMMAND = /(?<![\w./=:-]|(?:helm|kubectl) [\w ]+)synod ((?:[a-z]|--?[a-z])[\w ./:=-]*)/g;

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { root } from "./texts.js";
+import { root } from "./texts.ts";
 
 type Pin = { readonly file: string; readonly name: string; readonly version: string };
 

@@ -1,7 +1,7 @@
 /** A file that a user can name is read within a limit, by src/base/limited-input.ts. A new reader without one fails here. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readTexts } from "./texts.js";
+import { readTexts } from "./texts.ts";
 
 /** The sources that read whole files by themselves, and why those cannot be large. */
 const EXEMPT: Readonly<Record<string, readonly string[]>> = {

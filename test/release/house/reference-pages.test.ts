@@ -4,14 +4,14 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LOG_CODES, ROUTINE_LOG_CODES } from "../../../src/base/log-codes.js";
-import { startServer } from "../../../src/main/embedded/index.js";
-import { metricsText } from "../../../src/tools/archive/record/metrics.js";
-import { newStatus } from "../../../src/tools/archive/record/status.js";
-import { mirrorMetrics, newMirrorStatus } from "../../../src/tools/mirror/status.js";
-import { askHttp } from "../../support/http-ask.js";
-import { tableOf, writeFigures } from "../../support/page.js";
-import { readTexts } from "./texts.js";
+import { LOG_CODES, ROUTINE_LOG_CODES } from "../../../src/base/log-codes.ts";
+import { startServer } from "../../../src/main/embedded/index.ts";
+import { metricsText } from "../../../src/tools/archive/record/metrics.ts";
+import { newStatus } from "../../../src/tools/archive/record/status.ts";
+import { mirrorMetrics, newMirrorStatus } from "../../../src/tools/mirror/status.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import { tableOf, writeFigures } from "../../support/page.ts";
+import { readTexts } from "./texts.ts";
 
 const REMEDY = "run: node dist/test/release/house/reference-pages.test.js --rewrite";
 const LACKS_FILE_METRICS = process.platform !== "linux" && "only Linux has the metrics of open files";

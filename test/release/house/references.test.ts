@@ -6,7 +6,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readTexts, type Text } from "./texts.js";
+import { readTexts, type Text } from "./texts.ts";
 
 /** Between two words of a citation, which may go on in the next line of a comment. */
 const GAP = "[\\s*]+";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
-import { ROOT } from "../../support/processes.js";
+import { ROOT } from "../../support/processes.ts";
 
 const load = (name: string) => import(pathToFileURL(join(ROOT, "scripts/test", name)).href);
 const { GROUPS, PARTS, jobsOf, isOnlyInFull, testFiles } = await load("jobs.js");

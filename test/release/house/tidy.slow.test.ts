@@ -7,7 +7,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import ts from "typescript";
-import { readTexts, root } from "./texts.js";
+import { readTexts, root } from "./texts.ts";
 
 /** Layers below the I/O line; the simulator runs exactly this code. */
 const PURE = /^src\/(base|paxos|core|api|grpc\/terms|tools\/common\/(linearizability|revert))\/|^sim\/(?!cli\/|archive\/|client\/)/;

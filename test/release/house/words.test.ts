@@ -5,7 +5,7 @@
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
 import ts from "typescript";
-import { readTexts, type Text } from "./texts.js";
+import { readTexts, type Text } from "./texts.ts";
 
 /** Each word of our own, and what to write instead. */
 const INSTEAD = {

@@ -2,7 +2,7 @@
 /** The example of docs/develop/client.md with TLS and a user, from its text. Only the servers' names and ports differ. */
 import { equal, notEqual, rejects } from "node:assert/strict";
 import { test } from "node:test";
-import { blocks, section, shell } from "./reader.js";
+import { blocks, section, shell } from "./reader.ts";
 
 const SETTINGS = [
   "SYNOD_CERT=synod-certs/server-localhost.crt",

@@ -4,10 +4,10 @@ import { deepEqual, doesNotMatch, equal, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ROOT } from "../../support/processes.js";
-import type { Running } from "../../support/running.js";
-import { until } from "../../support/wait.js";
-import { blocks, section, shell, type, typedIn } from "./reader.js";
+import { ROOT } from "../../support/processes.ts";
+import type { Running } from "../../support/running.ts";
+import { until } from "../../support/wait.ts";
+import { blocks, section, shell, type, typedIn } from "./reader.ts";
 
 const step = (heading: string): string => section("docs/start/first-app.md", heading);
 const countsOf = ({ output }: Running): number[] => (output.match(/(?<=\()\d+(?=\)$)/gm) ?? []).map(Number);

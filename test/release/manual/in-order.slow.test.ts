@@ -2,8 +2,8 @@
 /** A reader follows the README and then the tutorial in one folder, so each command meets what the earlier ones have left. */
 import { doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import type { Running } from "../../support/running.js";
-import { blocks, section, shell, type, typedIn } from "./reader.js";
+import type { Running } from "../../support/running.ts";
+import { blocks, section, shell, type, typedIn } from "./reader.ts";
 
 const tutorial = (heading: string): string => section("docs/start/paxos-tutorial.md", heading);
 

@@ -2,10 +2,10 @@
 /** The commands of docs/start/paxos-tutorial.md, from its text: a traced election and PUT at fail_rate 0.3, a kill and a recovery. */
 import { doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { askHttp } from "../../support/http-ask.js";
-import { until } from "../../support/wait.js";
-import { blocks, section, shell, type, typedIn } from "./reader.js";
-import { checkTraceSample } from "./trace-sample.js";
+import { askHttp } from "../../support/http-ask.ts";
+import { until } from "../../support/wait.ts";
+import { blocks, section, shell, type, typedIn } from "./reader.ts";
+import { checkTraceSample } from "./trace-sample.ts";
 
 const part = (heading: string): string => section("docs/start/paxos-tutorial.md", heading);
 const commandsOf = (heading: string): string[] => blocks(part(heading), "sh").flat();

@@ -4,9 +4,9 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { freePorts, ROOT, runProgram, spawnProgram } from "../../support/processes.js";
-import { Running } from "../../support/running.js";
-import { serverTimeouts } from "../../support/timeouts.js";
+import { freePorts, ROOT, runProgram, spawnProgram } from "../../support/processes.ts";
+import { Running } from "../../support/running.ts";
+import { serverTimeouts } from "../../support/timeouts.ts";
 
 /** The text below a heading of a page, up to the next heading. */
 export function section(page: string, heading: string): string {

@@ -4,10 +4,10 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ROOT } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
-import { blocks, section, shell, type, typedIn } from "./reader.js";
-import { checkTraceSample } from "./trace-sample.js";
+import { ROOT } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
+import { blocks, section, shell, type, typedIn } from "./reader.ts";
+import { checkTraceSample } from "./trace-sample.ts";
 
 test("the quick start, the commands beside it, and the program", async (t) => {
   const { up, run, save } = await shell(t);

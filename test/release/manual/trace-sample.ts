@@ -1,8 +1,8 @@
 /** Holds a page's sample of `--trace` against real servers. */
 import { deepEqual, doesNotMatch, match } from "node:assert/strict";
-import type { Running } from "../../support/running.js";
-import { until } from "../../support/wait.js";
-import { shapesOf, type shell } from "./reader.js";
+import type { Running } from "../../support/running.ts";
+import { until } from "../../support/wait.ts";
+import { shapesOf, type shell } from "./reader.ts";
 
 /** Each line of the sample in `text` must have its like in the output of `up`. Chance decides which appear, so the PUT is repeated. */
 export async function checkTraceSample({ run }: Awaited<ReturnType<typeof shell>>, up: Running, text: string): Promise<void> {

@@ -1,7 +1,7 @@
 import { appendFileSync, cpSync, existsSync, symlinkSync, utimesSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "../../support/processes.js";
-import { run } from "./npm.js";
+import { ROOT } from "../../support/processes.ts";
+import { run } from "./npm.ts";
 
 /** Makes a repository of the working tree. Its dependencies are borrowed, and no part of its commit. */
 export function copyCheckout(copy: string): string {

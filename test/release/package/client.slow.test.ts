@@ -7,9 +7,9 @@ import assert from "node:assert/strict";
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { withCluster } from "../../support/cluster.js";
-import { ROOT } from "../../support/processes.js";
-import { NO_REGISTRY, npmOnline, pack, run } from "./npm.js";
+import { withCluster } from "../../support/cluster.ts";
+import { ROOT } from "../../support/processes.ts";
+import { NO_REGISTRY, npmOnline, pack, run } from "./npm.ts";
 
 const COMPILERS = ["5.6.2", "7.1.2"];
 const { SYNOD_OTHER_NODE } = process.env;

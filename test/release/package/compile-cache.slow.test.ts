@@ -10,10 +10,10 @@ import { delimiter, dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Script } from "node:vm";
 import { crc32 } from "node:zlib";
-import { startServer } from "../../../src/main/embedded/index.js";
-import { Service } from "../../client/etcd/start/service.js";
-import { CACHE_HITS, COUNT_CACHE_HITS } from "../../support/cache-hits.js";
-import { freePorts, ROOT, runProgram, SYNOD, SYNODCTL, synod } from "../../support/processes.js";
+import { startServer } from "../../../src/main/embedded/index.ts";
+import { Service } from "../../client/etcd/start/service.ts";
+import { CACHE_HITS, COUNT_CACHE_HITS } from "../../support/cache-hits.ts";
+import { freePorts, ROOT, runProgram, SYNOD, SYNODCTL, synod } from "../../support/processes.ts";
 
 const STRANGER = 12_345;
 const NEEDS_ROOT = {

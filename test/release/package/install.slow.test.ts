@@ -11,12 +11,12 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { ROOT } from "../../support/processes.js";
-import { copyCheckout } from "./checkout.js";
-import { useInstalled, whileUp } from "./installed.js";
-import { fillIn, installCommands, makeProject, userEnvironment, VERSION } from "./instructions.js";
-import { NO_REGISTRY, npmOnline, run, runOnline } from "./npm.js";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { ROOT } from "../../support/processes.ts";
+import { copyCheckout } from "./checkout.ts";
+import { useInstalled, whileUp } from "./installed.ts";
+import { fillIn, installCommands, makeProject, userEnvironment, VERSION } from "./instructions.ts";
+import { NO_REGISTRY, npmOnline, run, runOnline } from "./npm.ts";
 
 const PNPM = ["exec", "--yes", "--prefer-offline", "pnpm@12.31.0", "--"];
 /** Every file that the package may hold. */

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { freePorts } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
-import { type Place, run } from "./npm.js";
+import { freePorts } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
+import { type Place, run } from "./npm.ts";
 
 const SERVERS = 2;
 

@@ -4,8 +4,8 @@ import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { temporaryFolder } from "../../../src/base/testing/temporary-folder.js";
-import { ROOT, runProgram, SYNOD } from "../../support/processes.js";
+import { temporaryFolder } from "../../../src/base/testing/temporary-folder.ts";
+import { ROOT, runProgram, SYNOD } from "../../support/processes.ts";
 
 const SHELLS = [["sh"], ["bash", "--posix"], ["busybox", "sh"], ["zsh", "--emulate", "sh"]].filter(
   ([shell = "", ...flags]) => spawnSync(shell, [...flags, "-c", "true"]).status === 0,

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { test } from "node:test";
-import { SKIP, tryEveryWay } from "./ways.js";
+import { SKIP, tryEveryWay } from "./ways.ts";
 
 const { SYNOD_OTHER_NPM = "" } = process.env;
 const LACKS_NPM =

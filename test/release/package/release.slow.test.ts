@@ -5,9 +5,9 @@ import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFil
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ROOT, runProgram } from "../../support/processes.js";
-import { commitAll, copyCheckout } from "./checkout.js";
-import { run } from "./npm.js";
+import { ROOT, runProgram } from "../../support/processes.ts";
+import { commitAll, copyCheckout } from "./checkout.ts";
+import { run } from "./npm.ts";
 
 const NEXT = "98.76.54";
 const CURRENT: string = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")).version;

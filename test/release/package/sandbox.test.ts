@@ -4,8 +4,8 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
-import { isError, messageOf } from "../../../src/base/errors.js";
-import { ROOT } from "../../support/processes.js";
+import { isError, messageOf } from "../../../src/base/errors.ts";
+import { ROOT } from "../../support/processes.ts";
 
 test("an error of another context is an error", () => {
   assert.equal(messageOf(runInNewContext("new RangeError('too far')")), "too far");

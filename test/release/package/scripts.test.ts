@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ROOT, runProgram } from "../../support/processes.js";
+import { ROOT, runProgram } from "../../support/processes.ts";
 
 const RUN = join(ROOT, "scripts/run.js");
 const LACKS_ACTIONLINT = spawnSync("actionlint", ["-version"]).status !== 0 && "actionlint is NOT INSTALLED (conda-forge has it)";

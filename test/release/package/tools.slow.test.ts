@@ -8,9 +8,9 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, write
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { ROOT } from "../../support/processes.js";
-import { copyCheckout } from "./checkout.js";
-import { NO_REGISTRY, npmOnline, pack, run } from "./npm.js";
+import { ROOT } from "../../support/processes.ts";
+import { copyCheckout } from "./checkout.ts";
+import { NO_REGISTRY, npmOnline, pack, run } from "./npm.ts";
 
 const INSTALL = ["install", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
 const TOOLS = ["jest@30.5.2", "ts-jest@29.4.16", "typescript@6.0.3", "publint@0.3.25", "@arethetypeswrong/cli@0.18.6"];

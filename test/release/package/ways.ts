@@ -8,12 +8,12 @@ import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileS
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { freePorts, ROOT } from "../../support/processes.js";
-import { commitAll, copyCheckout } from "./checkout.js";
-import { useInstalled, whileUp } from "./installed.js";
-import { fillIn, installCommands, makeProject, userEnvironment, VERSION } from "./instructions.js";
-import { NO_REGISTRY, run, runOnline } from "./npm.js";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { freePorts, ROOT } from "../../support/processes.ts";
+import { commitAll, copyCheckout } from "./checkout.ts";
+import { useInstalled, whileUp } from "./installed.ts";
+import { fillIn, installCommands, makeProject, userEnvironment, VERSION } from "./instructions.ts";
+import { NO_REGISTRY, run, runOnline } from "./npm.ts";
 
 export const SKIP = ONLY_IN_FULL || (!existsSync(join(ROOT, ".git")) && "this is not a git checkout");
 

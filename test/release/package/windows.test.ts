@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { temporaryFolder } from "../../../src/base/testing/temporary-folder.js";
-import { ROOT, runProgram } from "../../support/processes.js";
+import { temporaryFolder } from "../../../src/base/testing/temporary-folder.ts";
+import { ROOT, runProgram } from "../../support/processes.ts";
 
 const AS_WINDOWS = ["--import", 'data:text/javascript,Object.defineProperty(process, "platform", { value: "win32" })'];
 const onWindows = (path: string, args: readonly string[], env = {}) =>

@@ -2,11 +2,11 @@
 /** The page of an upgraded server beside members of 0.8.0, which know no logout and no search of Clients. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { askHttp } from "../../support/http-ask.js";
-import { SECRET } from "../../support/processes.js";
-import { PATIENCE_MS, until } from "../../support/wait.js";
-import { LACKS_BROWSER, typeInto, withPages } from "../../tools/console/browser.js";
-import { releaseOf, withRelease } from "./mixed-cluster.js";
+import { askHttp } from "../../support/http-ask.ts";
+import { SECRET } from "../../support/processes.ts";
+import { PATIENCE_MS, until } from "../../support/wait.ts";
+import { LACKS_BROWSER, typeInto, withPages } from "../../tools/console/browser.ts";
+import { releaseOf, withRelease } from "./mixed-cluster.ts";
 
 const release = await releaseOf("49cc86ab");
 

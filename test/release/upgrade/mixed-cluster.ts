@@ -3,14 +3,14 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { sized } from "../../../src/base/testing/run-settings.js";
-import { connect } from "../../../src/client/index.js";
-import { startServer } from "../../../src/main/embedded/index.js";
-import { type Cluster, type ClusterOptions, withCluster } from "../../support/cluster.js";
-import { followEach } from "../../support/follower.js";
-import { type RunResult, runProgram, synod } from "../../support/processes.js";
-import { buildOf, type RELEASES } from "../../support/release.js";
-import { until } from "../../support/wait.js";
+import { sized } from "../../../src/base/testing/run-settings.ts";
+import { connect } from "../../../src/client/index.ts";
+import { startServer } from "../../../src/main/embedded/index.ts";
+import { type Cluster, type ClusterOptions, withCluster } from "../../support/cluster.ts";
+import { followEach } from "../../support/follower.ts";
+import { type RunResult, runProgram, synod } from "../../support/processes.ts";
+import { buildOf, type RELEASES } from "../../support/release.ts";
+import { until } from "../../support/wait.ts";
 
 const WRITES_BETWEEN = sized({ short: 50, full: 100 });
 

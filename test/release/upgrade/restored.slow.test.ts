@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { LEVEL_MAX } from "../../../src/base/levels.js";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { Caller } from "../../../src/client/calls/caller.js";
-import { withCluster } from "../../support/cluster.js";
-import { SYNOD_SCRIPT } from "../../support/processes.js";
-import { unpack } from "../sample.js";
-import { checkContents } from "../written.js";
-import { releaseOf, run, runBy, succeeds } from "./mixed-cluster.js";
+import { LEVEL_MAX } from "../../../src/base/levels.ts";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { Caller } from "../../../src/client/calls/caller.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { SYNOD_SCRIPT } from "../../support/processes.ts";
+import { unpack } from "../sample.ts";
+import { checkContents } from "../written.ts";
+import { releaseOf, run, runBy, succeeds } from "./mixed-cluster.ts";
 
 const release = await releaseOf("49cc86ab");
 const ours = { ...release, program: SYNOD_SCRIPT };

@@ -6,13 +6,13 @@ import assert from "node:assert/strict";
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { LEASE_TIMING } from "../../../src/core/kv/leases/beats.js";
-import type { Cluster } from "../../support/cluster.js";
-import { synod } from "../../support/processes.js";
-import { LAST_RELEASE, RELEASES } from "../../support/release.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { until } from "../../support/wait.js";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { LEASE_TIMING } from "../../../src/core/kv/leases/beats.ts";
+import type { Cluster } from "../../support/cluster.ts";
+import { synod } from "../../support/processes.ts";
+import { LAST_RELEASE, RELEASES } from "../../support/release.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { until } from "../../support/wait.ts";
 import {
   type Build,
   formatsOf,
@@ -25,7 +25,7 @@ import {
   succeeds,
   underLoad,
   withRelease,
-} from "./mixed-cluster.js";
+} from "./mixed-cluster.ts";
 
 useDefaultTimeouts();
 

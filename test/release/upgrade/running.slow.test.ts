@@ -8,13 +8,13 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { LEVEL_MAX } from "../../../src/base/levels.js";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { FORMAT_VERSION } from "../../../src/core/storage/limits.js";
-import type { Cluster } from "../../support/cluster.js";
-import { RELEASES } from "../../support/release.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { formatsOf, handOver, type Mixed, RESTORED_RELEASE, releaseOf, run, succeeds, underLoad, withRelease } from "./mixed-cluster.js";
+import { LEVEL_MAX } from "../../../src/base/levels.ts";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { FORMAT_VERSION } from "../../../src/core/storage/limits.ts";
+import type { Cluster } from "../../support/cluster.ts";
+import { RELEASES } from "../../support/release.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { formatsOf, handOver, type Mixed, RESTORED_RELEASE, releaseOf, run, succeeds, underLoad, withRelease } from "./mixed-cluster.ts";
 
 useDefaultTimeouts();
 

@@ -1,10 +1,10 @@
 /** Three servers of 0.8.0 are upgraded while their voters have shrunk. Writes may pause, but none is lost, and all three vote again. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { sized } from "../../../src/base/testing/run-settings.js";
-import { withCluster } from "../../support/cluster.js";
-import { buildOf } from "../../support/release.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
+import { sized } from "../../../src/base/testing/run-settings.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { buildOf } from "../../support/release.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
 
 useDefaultTimeouts();
 

@@ -6,14 +6,14 @@ import { equal, fail } from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { build } from "esbuild";
-import { nextChance, seedPrng } from "../../../src/base/prng.js";
-import { sized } from "../../../src/base/testing/run-settings.js";
-import type { KvStore } from "../../../src/core/kv/kv-store.js";
-import { Store } from "../../../src/core/kv/store.js";
-import { chunksOf, restoreWith } from "../../../src/core/kv/testing/kit.js";
-import { applyAtOnce, chunkLine, equalLines } from "../../../src/core/kv/testing/log/lines.js";
-import { type LogOptions, RandomLog, runLogs } from "../../../src/core/kv/testing/log/random-log.js";
-import { buildOf, LAST_RELEASE } from "../../support/release.js";
+import { nextChance, seedPrng } from "../../../src/base/prng.ts";
+import { sized } from "../../../src/base/testing/run-settings.ts";
+import type { KvStore } from "../../../src/core/kv/kv-store.ts";
+import { Store } from "../../../src/core/kv/store.ts";
+import { chunksOf, restoreWith } from "../../../src/core/kv/testing/kit.ts";
+import { applyAtOnce, chunkLine, equalLines } from "../../../src/core/kv/testing/log/lines.ts";
+import { type LogOptions, RandomLog, runLogs } from "../../../src/core/kv/testing/log/random-log.ts";
+import { buildOf, LAST_RELEASE } from "../../support/release.ts";
 
 type Release = { readonly Store: typeof Store; readonly LEVEL_MAX: number };
 

@@ -4,19 +4,19 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Admin } from "../../../src/api/gen/admin_pb.js";
-import { KeyValueStore } from "../../../src/api/gen/keyvaluestore_pb.js";
-import { LEVEL_MAX } from "../../../src/base/levels.js";
-import { Caller } from "../../../src/client/calls/caller.js";
-import { FORMAT_VERSION } from "../../../src/core/storage/limits.js";
-import { methodOf } from "../../../src/tools/common/admin-client.js";
-import type { Cluster } from "../../support/cluster.js";
-import { RELEASES } from "../../support/release.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { endAmidWrites, populate, SNAPSHOT_SLOTS } from "../old-cluster.js";
-import { checkUsers, SESSION_WRITE, type Written } from "../sample.js";
-import { checkContents, checkSession } from "../written.js";
-import { formatsOf, RESTORED_RELEASE, releaseOf, run, succeeds, withRelease } from "./mixed-cluster.js";
+import { Admin } from "../../../src/api/gen/admin_pb.ts";
+import { KeyValueStore } from "../../../src/api/gen/keyvaluestore_pb.ts";
+import { LEVEL_MAX } from "../../../src/base/levels.ts";
+import { Caller } from "../../../src/client/calls/caller.ts";
+import { FORMAT_VERSION } from "../../../src/core/storage/limits.ts";
+import { methodOf } from "../../../src/tools/common/admin-client.ts";
+import type { Cluster } from "../../support/cluster.ts";
+import { RELEASES } from "../../support/release.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { endAmidWrites, populate, SNAPSHOT_SLOTS } from "../old-cluster.ts";
+import { checkUsers, SESSION_WRITE, type Written } from "../sample.ts";
+import { checkContents, checkSession } from "../written.ts";
+import { formatsOf, RESTORED_RELEASE, releaseOf, run, succeeds, withRelease } from "./mixed-cluster.ts";
 
 useDefaultTimeouts();
 

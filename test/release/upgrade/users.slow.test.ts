@@ -5,11 +5,11 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { LEVEL_MAX } from "../../../src/base/levels.js";
-import { withCluster } from "../../support/cluster.js";
-import { freePorts, SECRET, startSynod, synod } from "../../support/processes.js";
-import { buildOf, RELEASES } from "../../support/release.js";
-import { until } from "../../support/wait.js";
+import { LEVEL_MAX } from "../../../src/base/levels.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { freePorts, SECRET, startSynod, synod } from "../../support/processes.ts";
+import { buildOf, RELEASES } from "../../support/release.ts";
+import { until } from "../../support/wait.ts";
 
 const release = await buildOf(RELEASES[1]);
 

@@ -1,11 +1,11 @@
 /** Counts the false advice of Synod's logs, `synod status` and the console, on a day on which no link is bad for more than a moment. */
 
-import { gatherStatus, runs } from "../../../src/api/operator/gather.js";
-import { judge } from "../../../src/api/operator/health.js";
-import { explain } from "../../../src/api/operator/verdict.js";
-import { StatusClient } from "../../../src/tools/common/connect/status-client.js";
-import type { ServerProcess } from "../../support/server-process.js";
-import { pause } from "../../support/wait.js";
+import { gatherStatus, runs } from "../../../src/api/operator/gather.ts";
+import { judge } from "../../../src/api/operator/health.ts";
+import { explain } from "../../../src/api/operator/verdict.ts";
+import { StatusClient } from "../../../src/tools/common/connect/status-client.ts";
+import type { ServerProcess } from "../../support/server-process.ts";
+import { pause } from "../../support/wait.ts";
 
 const ASK_EVERY_MS = 250;
 

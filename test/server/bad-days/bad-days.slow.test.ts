@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { DISK_TMPDIR } from "../../../src/base/testing/run-settings.js";
-import { BAD_DAYS } from "./days.js";
-import { obstacleTo, runTrial, synodUnder } from "./trial.js";
+import { DISK_TMPDIR } from "../../../src/base/testing/run-settings.ts";
+import { BAD_DAYS } from "./days.ts";
+import { obstacleTo, runTrial, synodUnder } from "./trial.ts";
 
 describe("bad days under a majority quorum", { concurrency: true }, () => {
   for (const name of ["last-disk-lost", "leader-wiped", "two-power-cuts"]) {

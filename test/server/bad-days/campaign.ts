@@ -1,10 +1,10 @@
 /** The bad day `campaign`: both stores get the same rounds of a campaign's plan, without the faults that need Synod's own API. */
-import { seedPrng } from "../../../src/base/prng.js";
-import { CutNetwork } from "../../support/cut-network.js";
-import { pause } from "../../support/wait.js";
-import { Nemesis } from "../campaign/nemesis.js";
-import { type Fault, Plan, type Target } from "../campaign/plan.js";
-import type { Day } from "./day.js";
+import { seedPrng } from "../../../src/base/prng.ts";
+import { CutNetwork } from "../../support/cut-network.ts";
+import { pause } from "../../support/wait.ts";
+import { Nemesis } from "../campaign/nemesis.ts";
+import { type Fault, Plan, type Target } from "../campaign/plan.ts";
+import type { Day } from "./day.ts";
 
 const SEED = 1;
 const ROUNDS = 6;

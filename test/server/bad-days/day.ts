@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { addMember, awaitProbe, removeMember, type Step } from "../../support/runbook.js";
-import type { ServerProcess } from "../../support/server-process.js";
-import { type Kind, Servers, type StoreOptions } from "../../support/stores.js";
-import { pause, until } from "../../support/wait.js";
-import { failedSince, firstAnswerAt, type Outcome, type Service, serviceOf } from "./outcome.js";
-import { Writer } from "./writer.js";
+import { addMember, awaitProbe, removeMember, type Step } from "../../support/runbook.ts";
+import type { ServerProcess } from "../../support/server-process.ts";
+import { type Kind, Servers, type StoreOptions } from "../../support/stores.ts";
+import { pause, until } from "../../support/wait.ts";
+import { failedSince, firstAnswerAt, type Outcome, type Service, serviceOf } from "./outcome.ts";
+import { Writer } from "./writer.ts";
 
 /** A store that has not answered for this long is blocked. */
 const BLOCKED_MS = 30_000;

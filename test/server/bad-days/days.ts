@@ -1,15 +1,15 @@
 /** The rows of `npm run check -- bad-days`. Every store goes through the same steps, while one client writes all day. */
 
-import { CutNetwork } from "../../support/cut-network.js";
-import { Links } from "../../support/links/links.js";
-import { relayStreams } from "../../support/links/stream-relay.js";
-import { runProgram } from "../../support/processes.js";
-import { pause } from "../../support/wait.js";
-import { SmallDisk } from "../campaign/disks.js";
-import { playCampaign } from "./campaign.js";
-import type { Day } from "./day.js";
-import { delayDisk, flood, NameServer, slowLinks, throttle } from "./faults.js";
-import { playOrdinaryDay } from "./ordinary-day.js";
+import { CutNetwork } from "../../support/cut-network.ts";
+import { Links } from "../../support/links/links.ts";
+import { relayStreams } from "../../support/links/stream-relay.ts";
+import { runProgram } from "../../support/processes.ts";
+import { pause } from "../../support/wait.ts";
+import { SmallDisk } from "../campaign/disks.ts";
+import { playCampaign } from "./campaign.ts";
+import type { Day } from "./day.ts";
+import { delayDisk, flood, NameServer, slowLinks, throttle } from "./faults.ts";
+import { playOrdinaryDay } from "./ordinary-day.ts";
 
 /** Longer than a shrinking quorum takes to drop a dead voter. */
 const LONG_MS = 12_000;

@@ -5,12 +5,12 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { constants, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { KV } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { ApiCalls } from "../../support/api-client.js";
-import { ending, startProgram } from "../../support/processes.js";
-import { Relay } from "../../support/relay.js";
-import type { ServerProcess } from "../../support/server-process.js";
-import { pause, until } from "../../support/wait.js";
+import { KV } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { ApiCalls } from "../../support/api-client.ts";
+import { ending, startProgram } from "../../support/processes.ts";
+import { Relay } from "../../support/relay.ts";
+import type { ServerProcess } from "../../support/server-process.ts";
+import { pause, until } from "../../support/wait.ts";
 
 /** Why this machine cannot delay a disk, or null. The probe attaches to a process that is not its child, as `delayDisk` does. */
 export function whyNoStrace(): string | null {

@@ -6,17 +6,17 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { etcdToCompare } from "../../support/etcd.js";
-import { fail, flagsOf, numberOf } from "../../support/flags.js";
-import { measuredSynod } from "../../support/measured.js";
-import { MACHINE_TEXT } from "../../support/page.js";
-import { ROOT } from "../../support/processes.js";
-import { toolOf } from "../../support/snapshots.js";
-import type { Contender } from "./day.js";
-import { BAD_DAYS, type BadDay } from "./days.js";
-import { type Outcome, outcomeText } from "./outcome.js";
-import { type Measurement, merge, pageOf, STORES, verdictsOn, writeResults } from "./results.js";
-import { obstacleTo, runTrial, synodUnder } from "./trial.js";
+import { etcdToCompare } from "../../support/etcd.ts";
+import { fail, flagsOf, numberOf } from "../../support/flags.ts";
+import { measuredSynod } from "../../support/measured.ts";
+import { MACHINE_TEXT } from "../../support/page.ts";
+import { ROOT } from "../../support/processes.ts";
+import { toolOf } from "../../support/snapshots.ts";
+import type { Contender } from "./day.ts";
+import { BAD_DAYS, type BadDay } from "./days.ts";
+import { type Outcome, outcomeText } from "./outcome.ts";
+import { type Measurement, merge, pageOf, STORES, verdictsOn, writeResults } from "./results.ts";
+import { obstacleTo, runTrial, synodUnder } from "./trial.ts";
 
 const HELP = `Usage: npm run check -- bad-days [ROW ...] [options]
 

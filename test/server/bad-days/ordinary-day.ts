@@ -2,15 +2,15 @@
 import { type ClientHttp2Session, connect, constants } from "node:http2";
 import { setImmediate } from "node:timers/promises";
 import { create, toBinary } from "@bufbuild/protobuf";
-import { PutRequestSchema, WatchRequestSchema } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { grpcMessage } from "../../support/byte-stream.js";
-import { CutNetwork } from "../../support/cut-network.js";
-import { openCall } from "../../support/http2-call.js";
-import { awaitProbe } from "../../support/runbook.js";
-import { pause } from "../../support/wait.js";
-import { AdviceWatch } from "./advice.js";
-import type { Day } from "./day.js";
-import { throttle } from "./faults.js";
+import { PutRequestSchema, WatchRequestSchema } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { grpcMessage } from "../../support/byte-stream.ts";
+import { CutNetwork } from "../../support/cut-network.ts";
+import { openCall } from "../../support/http2-call.ts";
+import { awaitProbe } from "../../support/runbook.ts";
+import { pause } from "../../support/wait.ts";
+import { AdviceWatch } from "./advice.ts";
+import type { Day } from "./day.ts";
+import { throttle } from "./faults.ts";
 
 const DIP_MS = 2500;
 const STREAMS = { count: 25_600, atOnce: 256 };

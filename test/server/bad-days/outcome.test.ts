@@ -1,7 +1,7 @@
 /** The figures of a bad day, from made-up calls, and the verdict on them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { failedSince, serviceOf, summaryOf, worseIn } from "./outcome.js";
+import { failedSince, serviceOf, summaryOf, worseIn } from "./outcome.ts";
 
 const answered = (sentAt: number, answeredAt: number) => ({ sentAt, answeredAt });
 

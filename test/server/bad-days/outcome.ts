@@ -1,5 +1,5 @@
 /** What a client got on a bad day, and when that is worse than what it got from etcd. Pure. */
-import type { Call } from "./writer.js";
+import type { Call } from "./writer.ts";
 
 /** Noise: an election of etcd takes 1 to 2 s at random, and a few runs cannot average that out. */
 export const TOLERANCE = { gapMs: 2000, servedPercent: 10, failedFactor: 1.25, failedCalls: 2 } as const;

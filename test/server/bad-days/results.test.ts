@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ROOT } from "../../support/processes.js";
-import { type Measurement, merge, pageOf, readResults, verdictText } from "./results.js";
+import { ROOT } from "../../support/processes.ts";
+import { type Measurement, merge, pageOf, readResults, verdictText } from "./results.ts";
 
 function measured(row: string, store: string, version: string, gapsMs: readonly (number | null)[]): Measurement {
   const runs = gapsMs.map((gapMs) => (gapMs === null ? null : { isBlocked: false, servedPercent: 100, gapMs, lost: 0 }));

@@ -1,10 +1,10 @@
 /** The runs of all rows, and the table that is made of them. A measurement replaces only its own row and store. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { tableOf, writeFigures } from "../../support/page.js";
-import { ROOT } from "../../support/processes.js";
-import { BAD_DAYS } from "./days.js";
-import { type Outcome, outcomeText, summaryOf, worseIn } from "./outcome.js";
+import { tableOf, writeFigures } from "../../support/page.ts";
+import { ROOT } from "../../support/processes.ts";
+import { BAD_DAYS } from "./days.ts";
+import { type Outcome, outcomeText, summaryOf, worseIn } from "./outcome.ts";
 
 const FILE = join(ROOT, "bench", "results", "bad-days.json");
 /** Fewer runs than this are shown one by one. */

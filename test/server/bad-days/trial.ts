@@ -9,12 +9,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
-import { UNSHARE, whyNoNamespaces } from "../../support/cut-network.js";
-import { SYNOD } from "../../support/processes.js";
-import { type Contender, Day } from "./day.js";
-import { BAD_DAYS, type BadDay } from "./days.js";
-import { whyNoStrace } from "./faults.js";
-import type { Outcome } from "./outcome.js";
+import { UNSHARE, whyNoNamespaces } from "../../support/cut-network.ts";
+import { SYNOD } from "../../support/processes.ts";
+import { type Contender, Day } from "./day.ts";
+import { BAD_DAYS, type BadDay } from "./days.ts";
+import { whyNoStrace } from "./faults.ts";
+import type { Outcome } from "./outcome.ts";
 
 const PROGRAM = fileURLToPath(import.meta.url);
 

@@ -1,9 +1,9 @@
 /** The client of a bad day. It names all servers, sends at a fixed pace without waiting for answers, and notes how each call ended. */
 import assert from "node:assert/strict";
-import { KV } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { ApiCalls } from "../../support/api-client.js";
-import { BalancingClient } from "../../support/balancing-client.js";
-import { pause } from "../../support/wait.js";
+import { KV } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { ApiCalls } from "../../support/api-client.ts";
+import { BalancingClient } from "../../support/balancing-client.ts";
+import { pause } from "../../support/wait.ts";
 
 const SEND_EVERY_MS = 100;
 const DEADLINE_MS = 10_000;

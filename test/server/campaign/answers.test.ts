@@ -1,7 +1,7 @@
 /** The checker of answers, on a table: each answer to a write that is stored, and to one that is not. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Answer, type Conclusion, liesAmong } from "./answers.js";
+import { type Answer, type Conclusion, liesAmong } from "./answers.ts";
 
 const CASES: ReadonlyArray<readonly [Answer, Conclusion]> = [
   [{ kind: "grpc", code: "OK", text: "" }, "acknowledged"],

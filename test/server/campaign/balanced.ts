@@ -1,6 +1,6 @@
 /** Puts and gets of a client that names all servers and balances as Go's does. It counts what such a program would see fail. */
-import { KV } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { BalancingClient } from "../../support/balancing-client.js";
+import { KV } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { BalancingClient } from "../../support/balancing-client.ts";
 
 const SEND_EVERY_MS = 100;
 const TIMEOUT_MS = 5000;

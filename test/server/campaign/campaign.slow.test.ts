@@ -9,17 +9,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { seedPrng } from "../../../src/base/prng.js";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import type { Operation } from "../../../src/tools/common/linearizability/operation.js";
-import { withCluster } from "../../support/cluster.js";
-import { whyNoNamespaces } from "../../support/cut-network.js";
-import { ending, startProgram } from "../../support/processes.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { until } from "../../support/wait.js";
-import { Nemesis } from "./nemesis.js";
-import { type Abilities, type Fault, type FaultKind, OF_DISKS, Plan, type Round } from "./plan.js";
-import { Windows } from "./windows.js";
+import { seedPrng } from "../../../src/base/prng.ts";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import type { Operation } from "../../../src/tools/common/linearizability/operation.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { whyNoNamespaces } from "../../support/cut-network.ts";
+import { ending, startProgram } from "../../support/processes.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { until } from "../../support/wait.ts";
+import { Nemesis } from "./nemesis.ts";
+import { type Abilities, type Fault, type FaultKind, OF_DISKS, Plan, type Round } from "./plan.ts";
+import { Windows } from "./windows.ts";
 
 useDefaultTimeouts();
 

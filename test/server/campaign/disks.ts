@@ -5,7 +5,7 @@
 import { execFileSync } from "node:child_process";
 import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { copyDirectory } from "../../support/copy-directory.js";
+import { copyDirectory } from "../../support/copy-directory.ts";
 
 /** A server refuses new values below 64 MiB of free space; the rest is its log and its snapshots. */
 const SMALL_DISK_BYTES = 192 * 1024 * 1024;

@@ -3,7 +3,7 @@
  * with the same event as another one that reads the history in one piece then. A revision that was compacted before a follower came back is
  * counted, not missed.
  */
-import { Follower, followEach } from "../../support/follower.js";
+import { Follower, followEach } from "../../support/follower.ts";
 
 /** A follower goes on at the next server after this long, even if nothing broke: a server whose cable is pulled cannot say so. */
 const STAY_MS = 15_000;

@@ -6,9 +6,9 @@
  * server is stopped. So all times are of this process's monotonic clock: a belief counts from before its request was sent, and an answer
  * that contradicts one counts from its arrival.
  */
-import { KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { ApiCalls, believedUntil } from "../../support/api-client.js";
-import { pause, until } from "../../support/wait.js";
+import { KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { ApiCalls, believedUntil } from "../../support/api-client.ts";
+import { pause, until } from "../../support/wait.ts";
 
 const LOCKS = 2;
 const CONTENDERS = 3;

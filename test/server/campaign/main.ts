@@ -13,10 +13,10 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { UNSHARE, whyNoNamespaces } from "../../support/cut-network.js";
-import { fail, flagsOf, numberOf } from "../../support/flags.js";
-import type { CampaignOptions, Outcome } from "./campaign.js";
-import { summary, writePage } from "./report.js";
+import { UNSHARE, whyNoNamespaces } from "../../support/cut-network.ts";
+import { fail, flagsOf, numberOf } from "../../support/flags.ts";
+import type { CampaignOptions, Outcome } from "./campaign.ts";
+import { summary, writePage } from "./report.ts";
 
 const RUN = fileURLToPath(new URL("run.js", import.meta.url));
 const SERVERS_MAX = 9;

@@ -3,16 +3,16 @@
  * as such. It must leave every server running and every way open when a round is over, whatever became of the faults.
  */
 import assert from "node:assert/strict";
-import type { Cluster } from "../../support/cluster.js";
-import type { CutNetwork } from "../../support/cut-network.js";
-import { addMember, awaitProbe, removeMember } from "../../support/runbook.js";
-import type { ServerProcess } from "../../support/server-process.js";
-import { pause, until } from "../../support/wait.js";
-import { type SmallDisk, wipe } from "./disks.js";
-import { Operators } from "./operators.js";
-import { type Fault, OF_DISKS, type Round, type Target } from "./plan.js";
-import type { Outsiders } from "./users.js";
-import { isWhole } from "./watch.js";
+import type { Cluster } from "../../support/cluster.ts";
+import type { CutNetwork } from "../../support/cut-network.ts";
+import { addMember, awaitProbe, removeMember } from "../../support/runbook.ts";
+import type { ServerProcess } from "../../support/server-process.ts";
+import { pause, until } from "../../support/wait.ts";
+import { type SmallDisk, wipe } from "./disks.ts";
+import { Operators } from "./operators.ts";
+import { type Fault, OF_DISKS, type Round, type Target } from "./plan.ts";
+import type { Outsiders } from "./users.ts";
+import { isWhole } from "./watch.ts";
 
 /** How long a server that was started may take before the next one is restarted. */
 const ANSWERS_MS = 30_000;

@@ -3,11 +3,11 @@
  * failure: the change was unsafe. A change whose fate is not known is asked for again until it is.
  */
 import assert from "node:assert/strict";
-import { StoreError } from "../../../src/client/error.js";
-import type { AdminClient } from "../../../src/tools/common/admin-client.js";
-import type { Cluster } from "../../support/cluster.js";
-import type { ServerProcess } from "../../support/server-process.js";
-import { pause, until } from "../../support/wait.js";
+import { StoreError } from "../../../src/client/error.ts";
+import type { AdminClient } from "../../../src/tools/common/admin-client.ts";
+import type { Cluster } from "../../support/cluster.ts";
+import type { ServerProcess } from "../../support/server-process.ts";
+import { pause, until } from "../../support/wait.ts";
 
 const ASK_MS = 5000;
 const ASK_AGAIN_MS = 500;

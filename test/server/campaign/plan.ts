@@ -2,8 +2,8 @@
  * The plan of a campaign, drawn from the seed in advance: rounds of faults, each fault a plain value. Kinds are dealt like cards, so that
  * none is left out for long. It knows nothing of the servers as they are: the target `coordinator` is resolved later.
  */
-import { nextChance, nextInt, type Prng } from "../../../src/base/prng.js";
-import type { Ending } from "./users.js";
+import { nextChance, nextInt, type Prng } from "../../../src/base/prng.ts";
+import type { Ending } from "./users.ts";
 
 /** A server by its index, or the coordinator when the fault begins. */
 export type Target = number | "coordinator";

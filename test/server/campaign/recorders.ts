@@ -5,14 +5,14 @@
  * It must leave out nothing that may have happened.
  */
 import assert from "node:assert/strict";
-import { nextInt, type Prng, seedPrng } from "../../../src/base/prng.js";
-import { MICROS_A_SECOND } from "../../../src/base/time.js";
-import { Caller } from "../../../src/client/calls/caller.js";
-import { StoreClient } from "../../../src/client/client.js";
-import { type ConnectOptions, StoreError } from "../../../src/client/index.js";
-import type { Input, Operation, Output } from "../../../src/tools/common/linearizability/operation.js";
-import type { Cluster } from "../../support/cluster.js";
-import { eachOf, pause, until } from "../../support/wait.js";
+import { nextInt, type Prng, seedPrng } from "../../../src/base/prng.ts";
+import { MICROS_A_SECOND } from "../../../src/base/time.ts";
+import { Caller } from "../../../src/client/calls/caller.ts";
+import { StoreClient } from "../../../src/client/client.ts";
+import { type ConnectOptions, StoreError } from "../../../src/client/index.ts";
+import type { Input, Operation, Output } from "../../../src/tools/common/linearizability/operation.ts";
+import type { Cluster } from "../../support/cluster.ts";
+import { eachOf, pause, until } from "../../support/wait.ts";
 
 const TIMEOUT_MS = 3000;
 const NANOS_PER_MICRO = 1000;

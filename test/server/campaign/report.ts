@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { cpus, release } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import type { Outcome } from "./campaign.js";
+import type { Outcome } from "./campaign.ts";
 
 const ROOT = fileURLToPath(new URL("../../../..", import.meta.url));
 

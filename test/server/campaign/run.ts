@@ -6,7 +6,7 @@
 import { appendFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type CampaignOptions, runCampaign } from "./campaign.js";
+import { type CampaignOptions, runCampaign } from "./campaign.ts";
 
 process.stdin.on("end", () => process.exit(1)).resume();
 const options = JSON.parse(process.argv[2] ?? "{}") as CampaignOptions;

@@ -5,12 +5,12 @@
 import assert from "node:assert/strict";
 import { Agent } from "node:http";
 import { type DescMethodUnary, fromJson, type JsonObject, toBinary } from "@bufbuild/protobuf";
-import { KV } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { ApiClient } from "../../support/api-client.js";
-import { RawChannel } from "../../support/grpc-call.js";
-import { askHttp } from "../../support/http-ask.js";
-import { pause, within } from "../../support/wait.js";
-import { type Answer, conclusionOf, liesAmong } from "./answers.js";
+import { KV } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { ApiClient } from "../../support/api-client.ts";
+import { RawChannel } from "../../support/grpc-call.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import { pause, within } from "../../support/wait.ts";
+import { type Answer, conclusionOf, liesAmong } from "./answers.ts";
 
 /** A read is large by its share in a burst, because the servers take snapshots all the time and some disks are small. */
 const BALLAST = { key: btoa("ballast"), value: btoa("b".repeat(1_000_000)) };

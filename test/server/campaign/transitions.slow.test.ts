@@ -2,13 +2,13 @@
 /** The campaign's faults that meet a server while it starts or joins, each once, with users on and under load. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withCluster } from "../../support/cluster.js";
-import { SECRET } from "../../support/processes.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { until } from "../../support/wait.js";
-import { Nemesis } from "./nemesis.js";
-import type { Fault } from "./plan.js";
-import { APP, enableUsers, Outsiders } from "./users.js";
+import { withCluster } from "../../support/cluster.ts";
+import { SECRET } from "../../support/processes.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { until } from "../../support/wait.ts";
+import { Nemesis } from "./nemesis.ts";
+import type { Fault } from "./plan.ts";
+import { APP, enableUsers, Outsiders } from "./users.ts";
 
 useDefaultTimeouts();
 

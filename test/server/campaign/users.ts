@@ -3,10 +3,10 @@
  * may ever be answered, whether the server starts, replays its log or has an empty disk. A server that is behind may not know yet that a
  * right has ended, so each is polled with a token whose end it has applied.
  */
-import { Auth, KV } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { GRPC_STATUS } from "../../../src/grpc/terms/status.js";
-import { ApiClient } from "../../support/api-client.js";
-import { eachOf, pause } from "../../support/wait.js";
+import { Auth, KV } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { GRPC_STATUS } from "../../../src/grpc/terms/status.ts";
+import { ApiClient } from "../../support/api-client.ts";
+import { eachOf, pause } from "../../support/wait.ts";
 
 /** The user of all clients that read and write. */
 export const APP = { user: "app", password: "app's password" } as const;

@@ -2,10 +2,10 @@
  * Polls every server several times a second and remembers who coordinated and who voted. Changes between two polls can be missed, so its
  * counts of elections are lower bounds; changes of the configuration have numbers.
  */
-import type { StatusResponse } from "../../../src/api/gen/admin_pb.js";
-import type { Cluster } from "../../support/cluster.js";
-import type { ServerProcess } from "../../support/server-process.js";
-import { pause } from "../../support/wait.js";
+import type { StatusResponse } from "../../../src/api/gen/admin_pb.ts";
+import type { Cluster } from "../../support/cluster.ts";
+import type { ServerProcess } from "../../support/server-process.ts";
+import { pause } from "../../support/wait.ts";
 
 const LOOK_EVERY_MS = 200;
 

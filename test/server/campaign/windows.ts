@@ -5,12 +5,12 @@
  */
 import { appendFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Client } from "../../../src/client/index.js";
-import { formatOperation } from "../../../src/tools/common/linearizability/history-format.js";
-import type { Operation } from "../../../src/tools/common/linearizability/operation.js";
-import { synod } from "../../support/processes.js";
-import { eachOf } from "../../support/wait.js";
-import type { Window } from "./recorders.js";
+import type { Client } from "../../../src/client/index.ts";
+import { formatOperation } from "../../../src/tools/common/linearizability/history-format.ts";
+import type { Operation } from "../../../src/tools/common/linearizability/operation.ts";
+import { synod } from "../../support/processes.ts";
+import { eachOf } from "../../support/wait.ts";
+import type { Window } from "./recorders.ts";
 
 const CHECK_MS = 600_000;
 const READERS = 16;

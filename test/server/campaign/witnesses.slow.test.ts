@@ -2,14 +2,14 @@
 /** A campaign's followers, contenders for locks and outsiders report what is wrong: each test makes real servers tell or do just that. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Auth, KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { ApiCalls } from "../../support/api-client.js";
-import { withCluster } from "../../support/cluster.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { until } from "../../support/wait.js";
-import { Followers } from "./followers.js";
-import { Locks } from "./locks.js";
-import { enableUsers, Outsiders } from "./users.js";
+import { Auth, KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { ApiCalls } from "../../support/api-client.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { until } from "../../support/wait.ts";
+import { Followers } from "./followers.ts";
+import { Locks } from "./locks.ts";
+import { enableUsers, Outsiders } from "./users.ts";
 
 useDefaultTimeouts();
 

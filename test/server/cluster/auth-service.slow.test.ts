@@ -5,15 +5,15 @@ import { mkdtempSync, readFileSync, renameSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
-import { KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { Passwords } from "../../../src/api/rpc/auth/passwords.js";
-import { connect } from "../../../src/client/index.js";
-import { GRPC_STATUS } from "../../../src/grpc/terms/status.js";
-import { NodeClock } from "../../../src/main/adapters/node-clock.js";
-import { startServer } from "../../../src/main/embedded/index.js";
-import { until } from "../../support/wait.js";
-import { under } from "../rights/people.js";
-import { Visitor } from "../rights/visitor.js";
+import { KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { Passwords } from "../../../src/api/rpc/auth/passwords.ts";
+import { connect } from "../../../src/client/index.ts";
+import { GRPC_STATUS } from "../../../src/grpc/terms/status.ts";
+import { NodeClock } from "../../../src/main/adapters/node-clock.ts";
+import { startServer } from "../../../src/main/embedded/index.ts";
+import { until } from "../../support/wait.ts";
+import { under } from "../rights/people.ts";
+import { Visitor } from "../rights/visitor.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-auth-"));
 after(() => rmSync(folder, { recursive: true }));

@@ -9,11 +9,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { credentials } from "@grpc/grpc-js";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { type CallResult, RawChannel, replyValue } from "../../support/grpc-call.js";
-import { ending, freePorts, ROOT, SECRET, spawnSynod, synod } from "../../support/processes.js";
-import type { Settings } from "../../support/server-process.js";
-import { until } from "../../support/wait.js";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { type CallResult, RawChannel, replyValue } from "../../support/grpc-call.ts";
+import { ending, freePorts, ROOT, SECRET, spawnSynod, synod } from "../../support/processes.ts";
+import type { Settings } from "../../support/server-process.ts";
+import { until } from "../../support/wait.ts";
 
 const OBSERVER = { secret: SECRET };
 const source = (name: string): string => join(ROOT, "src", "grpc", "testdata", `${name}.pem`);

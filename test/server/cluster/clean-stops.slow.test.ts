@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { sized } from "../../../src/base/testing/run-settings.js";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
+import { sized } from "../../../src/base/testing/run-settings.ts";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
 
 useDefaultTimeouts();
 

@@ -5,13 +5,13 @@ import { readFileSync } from "node:fs";
 import { createConnection } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { KV, RangeRequest_SortOrder, RangeRequest_SortTarget } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { splitAddress } from "../../../src/base/address.js";
-import { BalancingClient } from "../../support/balancing-client.js";
-import { askHttp } from "../../support/http-ask.js";
-import { ROOT } from "../../support/processes.js";
-import { withServers } from "../../support/stores.js";
-import { until } from "../../support/wait.js";
+import { KV, RangeRequest_SortOrder, RangeRequest_SortTarget } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { splitAddress } from "../../../src/base/address.ts";
+import { BalancingClient } from "../../support/balancing-client.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import { ROOT } from "../../support/processes.ts";
+import { withServers } from "../../support/stores.ts";
+import { until } from "../../support/wait.ts";
 
 const pem = (name: string): string => join(ROOT, "src/grpc/testdata", `${name}.pem`);
 

@@ -8,9 +8,9 @@ import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, statSync, sym
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { Service, succeeds } from "../../client/etcd/start/service.js";
-import { ending, freePorts, SYNOD, SYNOD_SCRIPT } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
+import { Service, succeeds } from "../../client/etcd/start/service.ts";
+import { ending, freePorts, SYNOD, SYNOD_SCRIPT } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
 
 /** Makes all file systems read-only but /proc, /dev and the volume $0, and drops the rights that this took. */
 const HARDEN = `mount --bind "$0" "$0" && for m in $(awk '{print $2}' /proc/mounts); do

@@ -7,9 +7,9 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { shellWord } from "../../../src/terminal/as-typed.js";
-import { withCluster } from "../../support/cluster.js";
-import { ending, ROOT, SECRET, startProgram } from "../../support/processes.js";
+import { shellWord } from "../../../src/terminal/as-typed.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { ending, ROOT, SECRET, startProgram } from "../../support/processes.ts";
 
 const DOCS = ["develop/http-api", "operate/security", "operate/monitoring", "operate/troubleshooting"];
 /** A command with the comments right below it, or one within a sentence. */

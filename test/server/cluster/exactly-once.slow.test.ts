@@ -7,12 +7,12 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Client, StoreError } from "../../../src/client/index.js";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import type { NativeClient } from "../../support/native-client.js";
-import { PipedPrompt } from "../../support/prompt.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { pause, until } from "../../support/wait.js";
+import { type Client, StoreError } from "../../../src/client/index.ts";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import type { NativeClient } from "../../support/native-client.ts";
+import { PipedPrompt } from "../../support/prompt.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { pause, until } from "../../support/wait.ts";
 
 useDefaultTimeouts();
 

@@ -5,10 +5,10 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withCluster } from "../../support/cluster.js";
-import { synod } from "../../support/processes.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { eachOf } from "../../support/wait.js";
+import { withCluster } from "../../support/cluster.ts";
+import { synod } from "../../support/processes.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { eachOf } from "../../support/wait.ts";
 
 useDefaultTimeouts();
 

@@ -2,8 +2,8 @@
 import { doesNotMatch, equal, match } from "node:assert/strict";
 import { networkInterfaces } from "node:os";
 import { describe, test } from "node:test";
-import { buildOf, LAST_RELEASE } from "../../support/release.js";
-import { Desk } from "../../tools/advice/desk.js";
+import { buildOf, LAST_RELEASE } from "../../support/release.ts";
+import { Desk } from "../../tools/advice/desk.ts";
 
 const released = await buildOf(LAST_RELEASE);
 const FORMER = `node ${released.program} server`;

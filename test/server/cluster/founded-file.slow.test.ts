@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { temporaryFolder } from "../../../src/base/testing/temporary-folder.js";
-import { withCluster } from "../../support/cluster.js";
-import { synod } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
+import { temporaryFolder } from "../../../src/base/testing/temporary-folder.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { synod } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
 
 test("servers with the mark of a founding found no second cluster, until it is deleted", () => {
   const mark = join(temporaryFolder(), "founded");

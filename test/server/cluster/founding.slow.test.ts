@@ -5,9 +5,9 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withCluster } from "../../support/cluster.js";
-import { RawChannel } from "../../support/grpc-call.js";
-import { until } from "../../support/wait.js";
+import { withCluster } from "../../support/cluster.ts";
+import { RawChannel } from "../../support/grpc-call.ts";
+import { until } from "../../support/wait.ts";
 
 test("lists in different orders and spellings are one list", async () => {
   const spellings = ["127.0.0.1", "localhost", "0.0.0.0"];

@@ -2,9 +2,9 @@
 import { match } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { temporaryFolder } from "../../../src/base/testing/temporary-folder.js";
-import { Host } from "../../support/host.js";
-import { freePorts, SYNOD } from "../../support/processes.js";
+import { temporaryFolder } from "../../../src/base/testing/temporary-folder.ts";
+import { Host } from "../../support/host.ts";
+import { freePorts, SYNOD } from "../../support/processes.ts";
 
 const VIRTIOFS = `
 const fs = require("node:fs");

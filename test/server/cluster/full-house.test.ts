@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { request } from "node:http";
 import { test } from "node:test";
 import { WebSocket } from "ws";
-import { splitAddress } from "../../../src/base/address.js";
-import { withCluster } from "../../support/cluster.js";
-import { synod } from "../../support/processes.js";
+import { splitAddress } from "../../../src/base/address.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { synod } from "../../support/processes.ts";
 
 const PLACES = 6;
 

@@ -2,20 +2,20 @@
 /** Servers under a real limit of memory, with users, rights, leases, tokens, sessions and watchers filled to their limits together. */
 import { equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { Auth, KV, Lease, Watch, type WatchResponse } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { KeyValueStore } from "../../../src/api/gen/keyvaluestore_pb.js";
-import { messageOf } from "../../../src/base/errors.js";
-import { DISK_TMPDIR } from "../../../src/base/testing/run-settings.js";
-import { TOKENS_MAX } from "../../../src/core/kv/auth/model.js";
-import { SESSION_OUTSTANDING_MAX, SESSIONS_MAX } from "../../../src/core/kv/limits.js";
-import { pathOf } from "../../../src/grpc/terms/path.js";
-import { LARGE } from "../../support/fill.js";
-import { type Stage, withStage } from "../../support/memory/stage.js";
-import { LACKS_MEMORY_LIMITS as skip } from "../../support/memory-limit.js";
-import { SECRET } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
-import { bytes } from "../rights/people.js";
-import { Visitor } from "../rights/visitor.js";
+import { Auth, KV, Lease, Watch, type WatchResponse } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { KeyValueStore } from "../../../src/api/gen/keyvaluestore_pb.ts";
+import { messageOf } from "../../../src/base/errors.ts";
+import { DISK_TMPDIR } from "../../../src/base/testing/run-settings.ts";
+import { TOKENS_MAX } from "../../../src/core/kv/auth/model.ts";
+import { SESSION_OUTSTANDING_MAX, SESSIONS_MAX } from "../../../src/core/kv/limits.ts";
+import { pathOf } from "../../../src/grpc/terms/path.ts";
+import { LARGE } from "../../support/fill.ts";
+import { type Stage, withStage } from "../../support/memory/stage.ts";
+import { LACKS_MEMORY_LIMITS as skip } from "../../support/memory-limit.ts";
+import { SECRET } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
+import { bytes } from "../rights/people.ts";
+import { Visitor } from "../rights/visitor.ts";
 
 process.env["TMPDIR"] = DISK_TMPDIR; // files in memory would count against the limit
 

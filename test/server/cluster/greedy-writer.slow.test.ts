@@ -5,10 +5,10 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KV } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { ApiClient } from "../../support/api-client.js";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { until } from "../../support/wait.js";
+import { KV } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { ApiClient } from "../../support/api-client.ts";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { until } from "../../support/wait.ts";
 
 const PATIENCE_MS = 120_000;
 /** 12 MB in all. The server holds 8 MiB of writes. */

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { test } from "node:test";
-import { type Cluster, withCluster } from "../../support/cluster.js";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
 
 const FOUNDER = 0;
 const SETTINGS = { remove_after_ms: 1500, stable_ms: 500 };

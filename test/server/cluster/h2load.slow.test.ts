@@ -9,11 +9,11 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { grpcMessage } from "../../support/byte-stream.js";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { GET, getMessage, PUT, putMessage } from "../../support/grpc-call.js";
-import { startProgram } from "../../support/processes.js";
-import { within } from "../../support/wait.js";
+import { grpcMessage } from "../../support/byte-stream.ts";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { GET, getMessage, PUT, putMessage } from "../../support/grpc-call.ts";
+import { startProgram } from "../../support/processes.ts";
+import { within } from "../../support/wait.ts";
 
 const CALLS = 4000;
 const installed = spawnSync("h2load", ["--version"]).status === 0;

@@ -4,13 +4,13 @@
  * lasts and whichever server lost its vote meanwhile. Healed, all vote again and hold the same, and nothing acknowledged is lost.
  */
 import assert from "node:assert/strict";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { CutNetwork } from "../../support/cut-network.js";
-import type { Load } from "../../support/load.js";
-import { networkTest } from "../../support/own-network.js";
-import type { ServerProcess } from "../../support/server-process.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { until } from "../../support/wait.js";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { CutNetwork } from "../../support/cut-network.ts";
+import type { Load } from "../../support/load.ts";
+import { networkTest } from "../../support/own-network.ts";
+import type { ServerProcess } from "../../support/server-process.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { until } from "../../support/wait.ts";
 
 useDefaultTimeouts();
 

@@ -4,9 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withCluster } from "../../support/cluster.js";
-import { ELECT, getMessage, putMessage, RawChannel, replyValue, TrustedChannel } from "../../support/grpc-call.js";
-import { until } from "../../support/wait.js";
+import { withCluster } from "../../support/cluster.ts";
+import { ELECT, getMessage, putMessage, RawChannel, replyValue, TrustedChannel } from "../../support/grpc-call.ts";
+import { until } from "../../support/wait.ts";
 
 test("GetCoordinator, ElectCoordinator and Ping on my_paxos", async () => {
   await withCluster({ size: 3 }, async (cluster) => {

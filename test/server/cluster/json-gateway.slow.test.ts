@@ -2,10 +2,10 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
-import { withCluster } from "../../support/cluster.js";
-import { askHttp, openHttp } from "../../support/http-ask.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { until } from "../../support/wait.js";
+import { withCluster } from "../../support/cluster.ts";
+import { askHttp, openHttp } from "../../support/http-ask.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { until } from "../../support/wait.ts";
 
 useDefaultTimeouts();
 

@@ -5,8 +5,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { startServer } from "../../../src/main/embedded/index.js";
-import { ROOT } from "../../support/processes.js";
+import { startServer } from "../../../src/main/embedded/index.ts";
+import { ROOT } from "../../support/processes.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-keys-"));
 after(() => rmSync(folder, { recursive: true }));

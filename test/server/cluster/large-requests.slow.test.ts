@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { test } from "node:test";
-import { connect } from "../../../src/client/index.js";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { synod } from "../../support/processes.js";
+import { connect } from "../../../src/client/index.ts";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { synod } from "../../support/processes.ts";
 
 const { LARGE_VALUE_MIB = "10" } = process.env;
 const VALUE = randomBytes(Number(LARGE_VALUE_MIB) * 512 * 1024 - 100).toString("hex");

@@ -4,12 +4,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { TestDisk } from "../../../sim/testing/test-disk.js";
-import { Store } from "../../../src/core/kv/store.js";
-import { bytes, chunksOf, run } from "../../../src/core/kv/testing/kit.js";
-import { loadStore } from "../../../src/core/server/lifecycle/load-store.js";
-import { openWorld, snapshotBase } from "../../../src/core/storage/testing/storage-world.js";
-import { NodeFileSystem } from "../../../src/main/adapters/node-file-system.js";
+import { TestDisk } from "../../../sim/testing/test-disk.ts";
+import { Store } from "../../../src/core/kv/store.ts";
+import { bytes, chunksOf, run } from "../../../src/core/kv/testing/kit.ts";
+import { loadStore } from "../../../src/core/server/lifecycle/load-store.ts";
+import { openWorld, snapshotBase } from "../../../src/core/storage/testing/storage-world.ts";
+import { NodeFileSystem } from "../../../src/main/adapters/node-file-system.ts";
 
 test("the history of one key may span chunks whose memory is used twice", async (t) => {
   const store = Store.empty();

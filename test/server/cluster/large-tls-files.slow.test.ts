@@ -6,14 +6,14 @@ import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "no
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { rootCertificates } from "node:tls";
-import { INPUT_BYTES_MAX } from "../../../src/base/limited-input.js";
-import { DISK_TMPDIR } from "../../../src/base/testing/run-settings.js";
-import { Caller } from "../../../src/client/calls/caller.js";
-import { KV } from "../../../src/client/wire/etcd.js";
-import { withCluster } from "../../support/cluster.js";
-import { LACKS_MEMORY_LIMITS, takePeakBytes, withMemoryLimit } from "../../support/memory-limit.js";
-import { SECRET, synod } from "../../support/processes.js";
-import { PATIENCE_MS, until } from "../../support/wait.js";
+import { INPUT_BYTES_MAX } from "../../../src/base/limited-input.ts";
+import { DISK_TMPDIR } from "../../../src/base/testing/run-settings.ts";
+import { Caller } from "../../../src/client/calls/caller.ts";
+import { KV } from "../../../src/client/wire/etcd.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { LACKS_MEMORY_LIMITS, takePeakBytes, withMemoryLimit } from "../../support/memory-limit.ts";
+import { SECRET, synod } from "../../support/processes.ts";
+import { PATIENCE_MS, until } from "../../support/wait.ts";
 
 const folder = mkdtempSync(join(DISK_TMPDIR, "synod-test-")); // files in memory would count against the limit
 after(() => rmSync(folder, { recursive: true }));

@@ -6,8 +6,8 @@ import { connect } from "node:http2";
 import { createConnection } from "node:net";
 import { Duplex, PassThrough, type Writable } from "node:stream";
 import { type TestContext, test } from "node:test";
-import { startServer } from "../../../src/main/embedded/index.js";
-import { PATIENCE_MS, pause } from "../../support/wait.js";
+import { startServer } from "../../../src/main/embedded/index.ts";
+import { PATIENCE_MS, pause } from "../../support/wait.ts";
 
 /** A framed PutRequest for the key "a". */
 const PUT = Buffer.from([0, 0, 0, 0, 3, 0x0a, 1, 0x61]);

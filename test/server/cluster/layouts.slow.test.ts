@@ -2,7 +2,7 @@
 /** The guards of data directories, on a flat store and on one in `member`. Those of the default directory are in former-address. */
 import { match } from "node:assert/strict";
 import { test } from "node:test";
-import { Desk } from "../../tools/advice/desk.js";
+import { Desk } from "../../tools/advice/desk.ts";
 
 const LONE = "timeout 20 synod server --my-addr $C2 --my-paxos $P1 --replica $P1";
 

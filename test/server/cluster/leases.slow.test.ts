@@ -5,11 +5,11 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { ApiCalls, believedUntil } from "../../support/api-client.js";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { pause, until } from "../../support/wait.js";
+import { KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { ApiCalls, believedUntil } from "../../support/api-client.ts";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { pause, until } from "../../support/wait.ts";
 
 useDefaultTimeouts();
 

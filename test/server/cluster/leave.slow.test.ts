@@ -5,8 +5,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import type { ServerProcess } from "../../support/server-process.js";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import type { ServerProcess } from "../../support/server-process.ts";
 
 const ALL = [0, 1, 2, 3, 4];
 const WRITERS = 8;

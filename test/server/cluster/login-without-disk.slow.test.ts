@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { withCluster } from "../../support/cluster.js";
-import { SECRET, synod } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
+import { withCluster } from "../../support/cluster.ts";
+import { SECRET, synod } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
 
 async function post(endpoint: string, path: string, request: object, authorization = "") {
   const response = await fetch(`http://${endpoint}/v3/${path}`, {

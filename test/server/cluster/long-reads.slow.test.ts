@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fromBinary } from "@bufbuild/protobuf";
-import { TxnRequestSchema, TxnResponseSchema } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { encode } from "../../../src/api/rpc/messages.js";
-import { withCluster } from "../../support/cluster.js";
-import { fill, TINY } from "../../support/fill.js";
-import { RawChannel } from "../../support/grpc-call.js";
+import { TxnRequestSchema, TxnResponseSchema } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { encode } from "../../../src/api/rpc/messages.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { fill, TINY } from "../../support/fill.ts";
+import { RawChannel } from "../../support/grpc-call.ts";
 
 const TXN = "/etcdserverpb.KV/Txn";
 const TIMEOUT_MS = 120_000;

@@ -7,10 +7,10 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { AdminClient } from "../../../src/tools/common/admin-client.js";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { ending, freePorts, type RunResult, spawnSynod, startSynod, synod } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
+import { AdminClient } from "../../../src/tools/common/admin-client.ts";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { ending, freePorts, type RunResult, spawnSynod, startSynod, synod } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
 
 type Listed = { readonly replicaId: number; readonly paxosAddress: string; readonly kind: string };
 

@@ -4,10 +4,10 @@
  */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { DISK_TMPDIR, sized } from "../../../src/base/testing/run-settings.js";
-import { playRows, type RowResult } from "../../support/memory/play.js";
-import { type MemoryRow, titleOf } from "../../support/memory/rows.js";
-import { LACKS_MEMORY_LIMITS } from "../../support/memory-limit.js";
+import { DISK_TMPDIR, sized } from "../../../src/base/testing/run-settings.ts";
+import { playRows, type RowResult } from "../../support/memory/play.ts";
+import { type MemoryRow, titleOf } from "../../support/memory/rows.ts";
+import { LACKS_MEMORY_LIMITS } from "../../support/memory-limit.ts";
 
 // Files in memory would count against the limit.
 process.env["TMPDIR"] = DISK_TMPDIR;

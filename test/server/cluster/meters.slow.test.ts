@@ -4,12 +4,12 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { ObserveRequestSchema, type ObserveResponse, ObserveResponseSchema } from "../../../src/api/gen/recording_pb.js";
-import { LEVEL_MAX } from "../../../src/base/levels.js";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { RawChannel } from "../../support/grpc-call.js";
-import { askHttp } from "../../support/http-ask.js";
-import { until } from "../../support/wait.js";
+import { ObserveRequestSchema, type ObserveResponse, ObserveResponseSchema } from "../../../src/api/gen/recording_pb.ts";
+import { LEVEL_MAX } from "../../../src/base/levels.ts";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { RawChannel } from "../../support/grpc-call.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import { until } from "../../support/wait.ts";
 
 const WRITES = 60;
 const READS = 25;

@@ -8,12 +8,12 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import type { ClientHttp2Session } from "node:http2";
 import { test } from "node:test";
-import { dial, frame, grpcHeaders, grpcMessage, PREFACE } from "../../support/byte-stream.js";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { GET, getMessage, PUT, putMessage, RawChannel, replyValue, STATUS } from "../../support/grpc-call.js";
-import { finishCall, openCall, openSession } from "../../support/http2-call.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { within } from "../../support/wait.js";
+import { dial, frame, grpcHeaders, grpcMessage, PREFACE } from "../../support/byte-stream.ts";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { GET, getMessage, PUT, putMessage, RawChannel, replyValue, STATUS } from "../../support/grpc-call.ts";
+import { finishCall, openCall, openSession } from "../../support/http2-call.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { within } from "../../support/wait.ts";
 
 useDefaultTimeouts();
 

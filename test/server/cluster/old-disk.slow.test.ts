@@ -7,12 +7,12 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { test } from "node:test";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { copyDirectory } from "../../support/copy-directory.js";
-import { RawChannel } from "../../support/grpc-call.js";
-import { synod } from "../../support/processes.js";
-import type { ServerProcess } from "../../support/server-process.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { copyDirectory } from "../../support/copy-directory.ts";
+import { RawChannel } from "../../support/grpc-call.ts";
+import { synod } from "../../support/processes.ts";
+import type { ServerProcess } from "../../support/server-process.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
 
 useDefaultTimeouts();
 

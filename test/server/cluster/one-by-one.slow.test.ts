@@ -6,12 +6,12 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StoreError } from "../../../src/client/error.js";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import type { Load } from "../../support/load.js";
-import type { ServerProcess } from "../../support/server-process.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { until } from "../../support/wait.js";
+import { StoreError } from "../../../src/client/error.ts";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import type { Load } from "../../support/load.ts";
+import type { ServerProcess } from "../../support/server-process.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { until } from "../../support/wait.ts";
 
 useDefaultTimeouts();
 

@@ -3,13 +3,13 @@ import assert from "node:assert/strict";
 import { copyFileSync, renameSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { Cluster, withCluster } from "../../support/cluster.js";
-import { askHttp } from "../../support/http-ask.js";
-import { freePorts, type RunResult, spawnSynod, synod } from "../../support/processes.js";
-import { Running } from "../../support/running.js";
-import type { ServerProcess } from "../../support/server-process.js";
-import { until } from "../../support/wait.js";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { Cluster, withCluster } from "../../support/cluster.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import { freePorts, type RunResult, spawnSynod, synod } from "../../support/processes.ts";
+import { Running } from "../../support/running.ts";
+import type { ServerProcess } from "../../support/server-process.ts";
+import { until } from "../../support/wait.ts";
 
 /** Twice the default, for a loaded machine. */
 const WAIT_MS = 2000;

@@ -5,13 +5,13 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { DISK_TMPDIR } from "../../../src/base/testing/run-settings.js";
-import { StoreError } from "../../../src/client/error.js";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { type CallResult, RawChannel } from "../../support/grpc-call.js";
-import { synod } from "../../support/processes.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { until } from "../../support/wait.js";
+import { DISK_TMPDIR } from "../../../src/base/testing/run-settings.ts";
+import { StoreError } from "../../../src/client/error.ts";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { type CallResult, RawChannel } from "../../support/grpc-call.ts";
+import { synod } from "../../support/processes.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { until } from "../../support/wait.ts";
 
 useDefaultTimeouts();
 process.env["TMPDIR"] = DISK_TMPDIR;

@@ -6,13 +6,13 @@ import assert from "node:assert/strict";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connect } from "../../../src/client/index.js";
-import { CutNetwork } from "../../support/cut-network.js";
-import { networkTest } from "../../support/own-network.js";
-import { ending, ROOT, startProgram } from "../../support/processes.js";
-import { textFormat } from "../../support/server-process.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { pause, until } from "../../support/wait.js";
+import { connect } from "../../../src/client/index.ts";
+import { CutNetwork } from "../../support/cut-network.ts";
+import { networkTest } from "../../support/own-network.ts";
+import { ending, ROOT, startProgram } from "../../support/processes.ts";
+import { textFormat } from "../../support/server-process.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { pause, until } from "../../support/wait.ts";
 
 useDefaultTimeouts();
 

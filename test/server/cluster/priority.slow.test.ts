@@ -2,8 +2,8 @@
 /** `coordinator_priority` with real servers: the move, what an operator sees of it, and an operator's own choice. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withCluster } from "../../support/cluster.js";
-import { synod } from "../../support/processes.js";
+import { withCluster } from "../../support/cluster.ts";
+import { synod } from "../../support/processes.ts";
 
 test("the coordinator moves to the preferred server under load, and an operator may move it away", async () => {
   // The timeouts are long, so that a busy machine causes no election.

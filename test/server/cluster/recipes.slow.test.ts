@@ -9,10 +9,10 @@ import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { freePorts, ROOT, runProgram, spawnProgram } from "../../support/processes.js";
-import { Running } from "../../support/running.js";
-import { serverTimeouts } from "../../support/timeouts.js";
-import { until } from "../../support/wait.js";
+import { freePorts, ROOT, runProgram, spawnProgram } from "../../support/processes.ts";
+import { Running } from "../../support/running.ts";
+import { serverTimeouts } from "../../support/timeouts.ts";
+import { until } from "../../support/wait.ts";
 
 const LACKS_ADDRESSES = process.platform !== "linux" && "needs the addresses 127.0.0.2 to 127.0.0.4";
 const LACKS_OPENSSL = spawnSync("openssl", ["version"]).status !== 0 && "openssl is not installed";

@@ -6,10 +6,10 @@
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { fromJson, type JsonValue } from "@bufbuild/protobuf";
-import { HappeningsResponseSchema, type Moment, type TraceResponse, TraceResponseSchema } from "../../../src/api/gen/recording_pb.js";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { askHttp } from "../../support/http-ask.js";
-import { until } from "../../support/wait.js";
+import { HappeningsResponseSchema, type Moment, type TraceResponse, TraceResponseSchema } from "../../../src/api/gen/recording_pb.ts";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import { until } from "../../support/wait.ts";
 
 async function ask(cluster: Cluster, index: number, call: string, request: object): Promise<unknown> {
   const { status, text } = await askHttp(cluster.server(index).clientAddress, `/synod/Recording/${call}`, JSON.stringify(request));

@@ -2,11 +2,11 @@
 /** The kernel's limit of a running server changes, as when Kubernetes resizes a pod. */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { DISK_TMPDIR } from "../../../src/base/testing/run-settings.js";
-import { withCluster } from "../../support/cluster.js";
-import { fill, TINY } from "../../support/fill.js";
-import { LACKS_MEMORY_LIMITS, withMemoryLimit } from "../../support/memory-limit.js";
-import { until } from "../../support/wait.js";
+import { DISK_TMPDIR } from "../../../src/base/testing/run-settings.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { fill, TINY } from "../../support/fill.ts";
+import { LACKS_MEMORY_LIMITS, withMemoryLimit } from "../../support/memory-limit.ts";
+import { until } from "../../support/wait.ts";
 
 // Files in memory would count against the limit.
 process.env["TMPDIR"] = DISK_TMPDIR;

@@ -6,9 +6,9 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { askHttp } from "../../support/http-ask.js";
-import { ending, freePorts, startSynod, synod } from "../../support/processes.js";
-import { Hopeless, until } from "../../support/wait.js";
+import { askHttp } from "../../support/http-ask.ts";
+import { ending, freePorts, startSynod, synod } from "../../support/processes.ts";
+import { Hopeless, until } from "../../support/wait.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-test-"));
 const ports = await freePorts(9);

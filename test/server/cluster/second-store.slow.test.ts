@@ -7,10 +7,10 @@ import assert from "node:assert/strict";
 import { readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { askHttp } from "../../support/http-ask.js";
-import { runProgram, SYNODCTL, synod } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import { runProgram, SYNODCTL, synod } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
 
 /** The command with etcd's flags. Each server lists itself and those before it; `usual` ends with Synod's own settings. */
 function withEtcdFlags(cluster: Cluster, usual: readonly string[], index: number): readonly string[] {

@@ -1,8 +1,8 @@
 /** Lines with spaces in the secret file: a comment that an editor has wrapped, and a secret that the last release took. */
 import { match } from "node:assert/strict";
 import { test } from "node:test";
-import { buildOf, LAST_RELEASE } from "../../support/release.js";
-import { Desk } from "../../tools/advice/desk.js";
+import { buildOf, LAST_RELEASE } from "../../support/release.ts";
+import { Desk } from "../../tools/advice/desk.ts";
 
 const released = await buildOf(LAST_RELEASE);
 

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { synod } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { synod } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
 
 const OLD = "0a".repeat(32);
 const NEW = "0b".repeat(32);

@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { nextInt, seedPrng } from "../../../src/base/prng.js";
-import { connect } from "../../../src/client/index.js";
-import { withCluster } from "../../support/cluster.js";
-import { synod, throughLauncher } from "../../support/processes.js";
-import type { ServerProcess } from "../../support/server-process.js";
+import { nextInt, seedPrng } from "../../../src/base/prng.ts";
+import { connect } from "../../../src/client/index.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { synod, throughLauncher } from "../../support/processes.ts";
+import type { ServerProcess } from "../../support/server-process.ts";
 
 const MEMORY_BYTES = 256 * 1024 * 1024;
 const VALUE = "v".repeat(100_000);

@@ -8,11 +8,11 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { withCluster } from "../../support/cluster.js";
-import { whyNoNamespaces } from "../../support/cut-network.js";
-import { askHttp } from "../../support/http-ask.js";
-import { awaitProbe } from "../../support/runbook.js";
-import { until } from "../../support/wait.js";
+import { withCluster } from "../../support/cluster.ts";
+import { whyNoNamespaces } from "../../support/cut-network.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import { awaitProbe } from "../../support/runbook.ts";
+import { until } from "../../support/wait.ts";
 
 const SERVERS = [0, 1, 2];
 const [OLD, NEW] = ["127.0.0.1", "127.0.0.2"];

@@ -8,9 +8,9 @@ import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { freePorts, synod } from "../../support/processes.js";
-import { textFormat } from "../../support/server-process.js";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { freePorts, synod } from "../../support/processes.ts";
+import { textFormat } from "../../support/server-process.ts";
 
 test("servers that cannot start say why", async (t) => {
   await withCluster({ size: 1 }, async (cluster) => {

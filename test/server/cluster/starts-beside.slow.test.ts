@@ -6,8 +6,8 @@
 import { equal, match } from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { etcdWithAllChecks } from "../../support/etcd.js";
-import { Desk } from "../../tools/advice/desk.js";
+import { etcdWithAllChecks } from "../../support/etcd.ts";
+import { Desk } from "../../tools/advice/desk.ts";
 
 const TWO = "--initial-cluster m1=http://$P1,m2=http://$P2";
 const THREE = `${TWO},m3=http://$P3`;

@@ -5,10 +5,10 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { RawChannel } from "../../support/grpc-call.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { until } from "../../support/wait.js";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { RawChannel } from "../../support/grpc-call.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { until } from "../../support/wait.ts";
 
 useDefaultTimeouts();
 

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Service, succeeds, words } from "../../client/etcd/start/service.js";
-import { freePorts, SYNOD, synod } from "../../support/processes.js";
+import { Service, succeeds, words } from "../../client/etcd/start/service.ts";
+import { freePorts, SYNOD, synod } from "../../support/processes.ts";
 
 test("they form a cluster; clients verify the certificate that it made, and operators' commands get in at the first try", async (t) => {
   const cwd = mkdtempSync(join(tmpdir(), "synod-tls-"));

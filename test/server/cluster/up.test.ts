@@ -7,11 +7,11 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import type { StatusResponse } from "../../../src/api/gen/admin_pb.js";
-import { connect } from "../../../src/client/index.js";
-import { AdminClient } from "../../../src/tools/common/admin-client.js";
-import { ending, freePorts, spawnSynod, synod } from "../../support/processes.js";
-import { until, within } from "../../support/wait.js";
+import type { StatusResponse } from "../../../src/api/gen/admin_pb.ts";
+import { connect } from "../../../src/client/index.ts";
+import { AdminClient } from "../../../src/tools/common/admin-client.ts";
+import { ending, freePorts, spawnSynod, synod } from "../../support/processes.ts";
+import { until, within } from "../../support/wait.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-up-"));
 const dataDir = join(folder, "data");

@@ -5,9 +5,9 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { Cluster } from "../../support/cluster.js";
-import { freePorts, SECRET, synod } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
+import { Cluster } from "../../support/cluster.ts";
+import { freePorts, SECRET, synod } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-users-"));
 after(() => rmSync(folder, { recursive: true }));

@@ -1,7 +1,7 @@
 /** Real servers among variables that are no settings. src/main/settings/sources/misspelling.test.ts has the long lists. */
 import { doesNotMatch, match } from "node:assert/strict";
 import { test } from "node:test";
-import { Desk } from "../../tools/advice/desk.js";
+import { Desk } from "../../tools/advice/desk.ts";
 
 const OWN = "--my-addr $C1 --my-paxos $P1 --replica $P1";
 const AS_ETCD = "--listen-client-urls http://$C1 --listen-peer-urls http://$P1";

@@ -5,9 +5,9 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { Follower, followEach } from "../../support/follower.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { Follower, followEach } from "../../support/follower.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
 
 useDefaultTimeouts();
 

@@ -3,11 +3,11 @@ import { equal, ok } from "node:assert/strict";
 import { once } from "node:events";
 import { request } from "node:http";
 import { test } from "node:test";
-import { DISK_TMPDIR, sized } from "../../../src/base/testing/run-settings.js";
-import { fill, overwrite, type Shape, TINY } from "../../support/fill.js";
-import { ALL, LEASE, type Stage, withStage } from "../../support/memory/stage.js";
-import { LACKS_MEMORY_LIMITS } from "../../support/memory-limit.js";
-import { PATIENCE_MS } from "../../support/wait.js";
+import { DISK_TMPDIR, sized } from "../../../src/base/testing/run-settings.ts";
+import { fill, overwrite, type Shape, TINY } from "../../support/fill.ts";
+import { ALL, LEASE, type Stage, withStage } from "../../support/memory/stage.ts";
+import { LACKS_MEMORY_LIMITS } from "../../support/memory-limit.ts";
+import { PATIENCE_MS } from "../../support/wait.ts";
 
 // Files in memory would count against the limit.
 process.env["TMPDIR"] = DISK_TMPDIR;

@@ -6,13 +6,13 @@ import assert from "node:assert/strict";
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { type Cluster, withCluster } from "../../support/cluster.js";
-import { RawChannel } from "../../support/grpc-call.js";
-import { synod } from "../../support/processes.js";
-import type { ServerProcess } from "../../support/server-process.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { until } from "../../support/wait.js";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { type Cluster, withCluster } from "../../support/cluster.ts";
+import { RawChannel } from "../../support/grpc-call.ts";
+import { synod } from "../../support/processes.ts";
+import type { ServerProcess } from "../../support/server-process.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { until } from "../../support/wait.ts";
 
 useDefaultTimeouts();
 

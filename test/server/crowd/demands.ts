@@ -1,10 +1,10 @@
 /** Ways to ask a server for a given number of bytes at once, one for each kind of answer. */
 import type { JsonObject } from "@bufbuild/protobuf";
-import { Election } from "../../../src/api/gen/etcd/election_pb.js";
-import { KV, Watch } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { KeyValueStore } from "../../../src/api/gen/keyvaluestore_pb.js";
-import type { Servers, Status } from "../../support/stores.js";
-import type { Call } from "./readers.js";
+import { Election } from "../../../src/api/gen/etcd/election_pb.ts";
+import { KV, Watch } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { KeyValueStore } from "../../../src/api/gen/keyvaluestore_pb.ts";
+import type { Servers, Status } from "../../support/stores.ts";
+import type { Call } from "./readers.ts";
 
 /** More calls than this are not made at once, so a row of tiny unary answers stays below its total. */
 const CALLS_MAX = 5000;

@@ -9,12 +9,12 @@ import { readFileSync } from "node:fs";
 import { createConnection, createServer } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { sized } from "../../../src/base/testing/run-settings.js";
-import { ROOT } from "../../support/processes.js";
-import { Servers } from "../../support/stores.js";
-import { pause, until, within } from "../../support/wait.js";
-import { clear, DEMANDS, type Demand, GRPC_ONLY, watch } from "./demands.js";
-import { type Answer, grpcReader, http1Reader, http2Reader, type Reader, valueBytesOf, webSocketReader } from "./readers.js";
+import { sized } from "../../../src/base/testing/run-settings.ts";
+import { ROOT } from "../../support/processes.ts";
+import { Servers } from "../../support/stores.ts";
+import { pause, until, within } from "../../support/wait.ts";
+import { clear, DEMANDS, type Demand, GRPC_ONLY, watch } from "./demands.ts";
+import { type Answer, grpcReader, http1Reader, http2Reader, type Reader, valueBytesOf, webSocketReader } from "./readers.ts";
 
 const MIB = 2 ** 20;
 type Size = { readonly memoryBytes: number; readonly totalBytes: number };

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { request } from "node:http";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
-import { withServers } from "../../support/stores.js";
+import { withServers } from "../../support/stores.ts";
 
 const WATCHERS = 1000;
 const KEYS = 2000;

@@ -6,7 +6,7 @@ import { createConnection } from "node:net";
 import { PassThrough, pipeline, type Readable } from "node:stream";
 import { type DescMethod, fromBinary, fromJson, type JsonObject, toBinary } from "@bufbuild/protobuf";
 import { createWebSocketStream, WebSocket } from "ws";
-import { grpcMessage } from "../../../src/grpc/testing/wire.js";
+import { grpcMessage } from "../../../src/grpc/testing/wire.ts";
 
 const PREFIX_BYTES = 5;
 

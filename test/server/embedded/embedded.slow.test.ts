@@ -4,10 +4,10 @@ import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { connect } from "../../../src/client/index.js";
-import { type EmbeddedServer, type LogEntry, type ServerOptions, startCluster, startServer } from "../../../src/main/embedded/index.js";
-import { freePorts, synod } from "../../support/processes.js";
-import { PATIENCE_MS, until, within } from "../../support/wait.js";
+import { connect } from "../../../src/client/index.ts";
+import { type EmbeddedServer, type LogEntry, type ServerOptions, startCluster, startServer } from "../../../src/main/embedded/index.ts";
+import { freePorts, synod } from "../../support/processes.ts";
+import { PATIENCE_MS, until, within } from "../../support/wait.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-embedded-"));
 after(() => rmSync(folder, { recursive: true, force: true }));

@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { transformSync } from "esbuild";
-import { ending, freePorts, ROOT, runProgram, startProgram } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
+import { ending, freePorts, ROOT, runProgram, startProgram } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
 
 const page = readFileSync(join(ROOT, "docs/develop/embedding.md"), "utf8");
 const examples = [...page.matchAll(/^## ([^\n]+)\n```ts\n(.*?)```/gms)];

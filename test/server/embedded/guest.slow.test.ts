@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { runProgram } from "../../support/processes.js";
+import { runProgram } from "../../support/processes.ts";
 
 test("servers in memory write no file, print nothing, ignore the environment, and leave nothing behind", async () => {
   const known = process.allowedNodeEnvironmentFlags; // they differ between versions of Node

@@ -1,8 +1,8 @@
 /** A program for guest.slow.test.ts: starts, uses and stops servers in memory, then checks that its process is as it was. It prints nothing. */
 import assert from "node:assert/strict";
-import { startCluster, startServer } from "../../../src/main/embedded/index.js";
-import { askHttp, openHttp } from "../../support/http-ask.js";
-import { until } from "../../support/wait.js";
+import { startCluster, startServer } from "../../../src/main/embedded/index.ts";
+import { askHttp, openHttp } from "../../support/http-ask.ts";
+import { until } from "../../support/wait.ts";
 
 const listeners = (): unknown => process.eventNames().map((name) => [name, process.listenerCount(name)]);
 const before = listeners();

@@ -8,10 +8,10 @@ import { createConnection } from "node:net";
 import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { connect } from "../../../src/client/index.js";
-import { PREFACE } from "../../../src/grpc/http2/frames.js";
-import { startServer } from "../../../src/main/embedded/index.js";
-import { until } from "../../support/wait.js";
+import { connect } from "../../../src/client/index.ts";
+import { PREFACE } from "../../../src/grpc/http2/frames.ts";
+import { startServer } from "../../../src/main/embedded/index.ts";
+import { until } from "../../support/wait.ts";
 
 setFlagsFromString("--expose-gc");
 const collect: () => void = runInNewContext("gc");

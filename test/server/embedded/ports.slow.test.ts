@@ -5,8 +5,8 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startCluster, startServer } from "../../../src/main/embedded/index.js";
-import { networkTest } from "../../support/own-network.js";
+import { startCluster, startServer } from "../../../src/main/embedded/index.ts";
+import { networkTest } from "../../support/own-network.ts";
 
 const ROUNDS = 4;
 

@@ -5,16 +5,16 @@
 import assert from "node:assert/strict";
 import { copyFileSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { nextChance, nextInt, type Prng } from "../../../src/base/prng.js";
-import type { Cluster } from "../../support/cluster.js";
-import { copyDirectory } from "../../support/copy-directory.js";
-import { synod } from "../../support/processes.js";
-import type { Settings } from "../../support/server-process.js";
-import { pause, until } from "../../support/wait.js";
-import { harmDirectory, harmFile } from "./harm.js";
-import { type Command, problemWith } from "./opening.js";
-import { inLanes, type RoundOptions, type Seen } from "./round.js";
-import type { Watched } from "./watch.js";
+import { nextChance, nextInt, type Prng } from "../../../src/base/prng.ts";
+import type { Cluster } from "../../support/cluster.ts";
+import { copyDirectory } from "../../support/copy-directory.ts";
+import { synod } from "../../support/processes.ts";
+import type { Settings } from "../../support/server-process.ts";
+import { pause, until } from "../../support/wait.ts";
+import { harmDirectory, harmFile } from "./harm.ts";
+import { type Command, problemWith } from "./opening.ts";
+import { inLanes, type RoundOptions, type Seen } from "./round.ts";
+import type { Watched } from "./watch.ts";
 
 /** Small files, several of each kind. */
 export const FILES_SETTINGS: Settings = { segment_bytes: 3 * 1024 * 1024, snapshot_every_slots: 50, keep_slots: 20 };

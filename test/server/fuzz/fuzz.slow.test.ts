@@ -2,9 +2,9 @@
 /** The fuzzer itself: a short round of each kind says something, gets answers, and finds nothing; what it would find is told. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withCluster } from "../../support/cluster.js";
-import { KINDS, kindOf, Rounds } from "./rounds.js";
-import { Watch } from "./watch.js";
+import { withCluster } from "../../support/cluster.ts";
+import { KINDS, kindOf, Rounds } from "./rounds.ts";
+import { Watch } from "./watch.ts";
 
 const ROUND_MS = 4000;
 

@@ -1,7 +1,7 @@
 /** Damage to files and directories, as disks and people do it. Every harm is drawn from the seed, done at once, and told in words. */
 import { copyFileSync, readdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { nextInt, type Prng } from "../../../src/base/prng.js";
+import { nextInt, type Prng } from "../../../src/base/prng.ts";
 
 const PAGE_BYTES = 4096;
 const FLIPS_MAX = 4;

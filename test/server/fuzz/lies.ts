@@ -2,11 +2,11 @@
  * Rounds of a member that lies. It may lose or change data, and take servers out of service: Paxos trusts its members. It must not end a
  * server, and each must start again on what the lies left on its disk.
  */
-import { nextInt } from "../../../src/base/prng.js";
-import { pause, until } from "../../support/wait.js";
-import { Liar } from "./liar.js";
-import { inLanes, type RoundOptions, type Seen } from "./round.js";
-import type { Watched } from "./watch.js";
+import { nextInt } from "../../../src/base/prng.ts";
+import { pause, until } from "../../support/wait.ts";
+import { Liar } from "./liar.ts";
+import { inLanes, type RoundOptions, type Seen } from "./round.ts";
+import type { Watched } from "./watch.ts";
 
 const WRITES = 20;
 /** A member may remove another, whose server then says so and ends: no lie is needed for it. */

@@ -7,8 +7,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { flagsOf, numberOf } from "../../support/flags.js";
-import { Rounds, type Row } from "./rounds.js";
+import { flagsOf, numberOf } from "../../support/flags.ts";
+import { Rounds, type Row } from "./rounds.ts";
 
 const ROUND_MS = 60_000;
 /** A shorter one is not worth its start. */

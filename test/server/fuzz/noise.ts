@@ -5,12 +5,12 @@
 import { Duplex } from "node:stream";
 import { connect } from "node:tls";
 import { gzipSync } from "node:zlib";
-import { nextChance, nextInt, nextU32, type Prng } from "../../../src/base/prng.js";
-import { damaged, randomBytes } from "../../../src/base/testing/mutation.js";
-import { compressedMessage } from "../../../src/grpc/testing/wire.js";
-import { field, frame, grpcHeaders, grpcMessage, httpHeaders, opening } from "../../support/byte-stream.js";
-import { pathOf, randomMethod, randomRequest } from "./requests.js";
-import { type Speech, speechOf } from "./speech.js";
+import { nextChance, nextInt, nextU32, type Prng } from "../../../src/base/prng.ts";
+import { damaged, randomBytes } from "../../../src/base/testing/mutation.ts";
+import { compressedMessage } from "../../../src/grpc/testing/wire.ts";
+import { field, frame, grpcHeaders, grpcMessage, httpHeaders, opening } from "../../support/byte-stream.ts";
+import { pathOf, randomMethod, randomRequest } from "./requests.ts";
+import { type Speech, speechOf } from "./speech.ts";
 
 const END_STREAM = 1;
 const END_HEADERS = 4;

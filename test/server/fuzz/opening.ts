@@ -1,7 +1,7 @@
 /** A `synod` command on files that may be damaged: how it ended, what it said, and the most memory it took. Ends it if it hangs. */
 import { existsSync, readFileSync } from "node:fs";
-import { type Ending, ending, spawnSynod } from "../../support/processes.js";
-import { within } from "../../support/wait.js";
+import { type Ending, ending, spawnSynod } from "../../support/processes.ts";
+import { within } from "../../support/wait.ts";
 
 /** Far above what any of it takes with little data on a busy machine. */
 const PATIENCE_MS = 60_000;

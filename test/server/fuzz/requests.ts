@@ -1,13 +1,13 @@
 /** Random requests of the methods in proto/: mostly of the right form, with the values that programs forget. */
 import { type DescField, type DescMessage, type DescMethod, ScalarType } from "@bufbuild/protobuf";
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
-import { Admin } from "../../../src/api/gen/admin_pb.js";
-import { Election } from "../../../src/api/gen/etcd/election_pb.js";
-import { Lock } from "../../../src/api/gen/etcd/lock_pb.js";
-import { Auth, Cluster, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { KeyValueStore, MultiPaxos } from "../../../src/api/gen/keyvaluestore_pb.js";
-import { nextChance, nextInt, nextU32, type Prng } from "../../../src/base/prng.js";
-import { randomBytes } from "../../../src/base/testing/mutation.js";
+import { Admin } from "../../../src/api/gen/admin_pb.ts";
+import { Election } from "../../../src/api/gen/etcd/election_pb.ts";
+import { Lock } from "../../../src/api/gen/etcd/lock_pb.ts";
+import { Auth, Cluster, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { KeyValueStore, MultiPaxos } from "../../../src/api/gen/keyvaluestore_pb.ts";
+import { nextChance, nextInt, nextU32, type Prng } from "../../../src/base/prng.ts";
+import { randomBytes } from "../../../src/base/testing/mutation.ts";
 
 /** Strangers are on loopback, where MemberAdd may succeed. The other changes of members need an id that they cannot guess. */
 export const METHODS: readonly DescMethod[] = [KeyValueStore, MultiPaxos, Admin, Lock, Election, Auth, Cluster, Maintenance]

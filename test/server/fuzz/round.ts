@@ -1,6 +1,6 @@
 /** The parts that all rounds share: the options, the result, and callers that speak at the same time until the time is over. */
-import { type Prng, seedPrng, splitPrng } from "../../../src/base/prng.js";
-import type { Journal } from "./speech.js";
+import { type Prng, seedPrng, splitPrng } from "../../../src/base/prng.ts";
+import type { Journal } from "./speech.ts";
 
 /** Callers at the same time, where nothing else is said. */
 const LANES = 12;

@@ -3,14 +3,14 @@
  * grow slowly. After a round that failed, the folder of its cluster is kept, with what was sent last.
  */
 import { join } from "node:path";
-import { Cluster } from "../../support/cluster.js";
-import type { Settings } from "../../support/server-process.js";
-import { damagedFiles, FILES_SETTINGS } from "./files.js";
-import { liesOfMember } from "./lies.js";
-import type { RoundOptions, Seen } from "./round.js";
-import { Journal } from "./speech.js";
-import { strangersAt } from "./strangers.js";
-import { Watch, type Watched } from "./watch.js";
+import { Cluster } from "../../support/cluster.ts";
+import type { Settings } from "../../support/server-process.ts";
+import { damagedFiles, FILES_SETTINGS } from "./files.ts";
+import { liesOfMember } from "./lies.ts";
+import type { RoundOptions, Seen } from "./round.ts";
+import { Journal } from "./speech.ts";
+import { strangersAt } from "./strangers.ts";
+import { Watch, type Watched } from "./watch.ts";
 
 export const KINDS = ["my_addr", "my_paxos", "files", "member"] as const;
 export type Kind = (typeof KINDS)[number];

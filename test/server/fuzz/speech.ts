@@ -5,8 +5,8 @@
 import { writeFileSync } from "node:fs";
 import type { Duplex } from "node:stream";
 import { setImmediate as turn } from "node:timers/promises";
-import { nextChance, nextInt, type Prng } from "../../../src/base/prng.js";
-import { pause } from "../../support/wait.js";
+import { nextChance, nextInt, type Prng } from "../../../src/base/prng.ts";
+import { pause } from "../../support/wait.ts";
 
 /** How long callers stay once they have said all: some never hear an answer, some pile up beside others. */
 const STAYS_MS = [0, 50, 50, 200, 1500] as const;

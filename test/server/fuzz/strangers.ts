@@ -4,21 +4,21 @@
  */
 import { type Duplex, finished } from "node:stream";
 import { fromBinary } from "@bufbuild/protobuf";
-import type { StatusResponse } from "../../../src/api/gen/admin_pb.js";
-import { RegisterSessionResponseSchema } from "../../../src/api/gen/keyvaluestore_pb.js";
-import { splitAddress } from "../../../src/base/address.js";
-import { nextChance, nextInt, type Prng } from "../../../src/base/prng.js";
-import { openSocket, type Security } from "../../../src/grpc/tls/client.js";
-import { secretOf } from "../../../src/grpc/tls/secret.js";
-import { dial } from "../../support/byte-stream.js";
-import { RawChannel } from "../../support/grpc-call.js";
-import { SECRET } from "../../support/processes.js";
-import { within } from "../../support/wait.js";
-import { drawSpeech } from "./noise.js";
-import { inLanes, type RoundOptions, type Seen } from "./round.js";
-import { say } from "./speech.js";
-import type { Watched } from "./watch.js";
-import { Witness } from "./witness.js";
+import type { StatusResponse } from "../../../src/api/gen/admin_pb.ts";
+import { RegisterSessionResponseSchema } from "../../../src/api/gen/keyvaluestore_pb.ts";
+import { splitAddress } from "../../../src/base/address.ts";
+import { nextChance, nextInt, type Prng } from "../../../src/base/prng.ts";
+import { openSocket, type Security } from "../../../src/grpc/tls/client.ts";
+import { secretOf } from "../../../src/grpc/tls/secret.ts";
+import { dial } from "../../support/byte-stream.ts";
+import { RawChannel } from "../../support/grpc-call.ts";
+import { SECRET } from "../../support/processes.ts";
+import { within } from "../../support/wait.ts";
+import { drawSpeech } from "./noise.ts";
+import { inLanes, type RoundOptions, type Seen } from "./round.ts";
+import { say } from "./speech.ts";
+import type { Watched } from "./watch.ts";
+import { Witness } from "./witness.ts";
 
 const REGISTER = "/keyvaluestore.KeyValueStore/RegisterSession";
 

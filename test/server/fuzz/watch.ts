@@ -2,9 +2,9 @@
  * Looks after the servers of a cluster, from its start to the end of each round: whether all run, their logs name a bug, and their memory
  * went back to what it was at the beginning. A problem is a sentence, not an exception: a round that fails still tells all of it.
  */
-import type { Cluster } from "../../support/cluster.js";
-import type { ServerProcess } from "../../support/server-process.js";
-import { until } from "../../support/wait.js";
+import type { Cluster } from "../../support/cluster.ts";
+import type { ServerProcess } from "../../support/server-process.ts";
+import { until } from "../../support/wait.ts";
 
 const MIB = 1024 * 1024;
 /** How much more memory a server may keep once the noise is over. The garbage collector gives back late, and some of it never. */

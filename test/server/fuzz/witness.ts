@@ -1,9 +1,9 @@
 /** The well-behaved client beside the noise: writes, reads what it wrote, and afterwards looks for all of it through every server. */
 
-import type { Client } from "../../../src/client/index.js";
-import type { Cluster } from "../../support/cluster.js";
-import type { Load } from "../../support/load.js";
-import { pause } from "../../support/wait.js";
+import type { Client } from "../../../src/client/index.ts";
+import type { Cluster } from "../../support/cluster.ts";
+import type { Load } from "../../support/load.ts";
+import { pause } from "../../support/wait.ts";
 
 const WRITERS = 2;
 /** It is about answers, not speed: the noise shall have the processors. */

@@ -8,8 +8,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { synod } from "../../support/processes.js";
-import { eachOf } from "../../support/wait.js";
+import { synod } from "../../support/processes.ts";
+import { eachOf } from "../../support/wait.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-arguments-"));
 after(() => rmSync(folder, { recursive: true, force: true }));

@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { temporaryFolder } from "../../../src/base/testing/temporary-folder.js";
-import { connect } from "../../../src/client/index.js";
-import { startServer } from "../../../src/main/embedded/index.js";
-import { pemPath } from "../../support/measured.js";
-import { PATIENCE_MS } from "../../support/wait.js";
+import { temporaryFolder } from "../../../src/base/testing/temporary-folder.ts";
+import { connect } from "../../../src/client/index.ts";
+import { startServer } from "../../../src/main/embedded/index.ts";
+import { pemPath } from "../../support/measured.ts";
+import { PATIENCE_MS } from "../../support/wait.ts";
 
 test("ETCDCTL_CACERT may have any line ends, a byte-order mark, or UTF-16", async () => {
   await using server = await startServer({ inMemory: true, cert: pemPath("server"), key: pemPath("server-key") });

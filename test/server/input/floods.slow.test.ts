@@ -5,10 +5,10 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { compressedMessage, gzipOfZeros } from "../../../src/grpc/testing/wire.js";
-import { dial, field, frame, grpcHeaders, grpcMessage, httpHeaders, opening } from "../../support/byte-stream.js";
-import { withCluster } from "../../support/cluster.js";
-import { GET, getMessage } from "../../support/grpc-call.js";
+import { compressedMessage, gzipOfZeros } from "../../../src/grpc/testing/wire.ts";
+import { dial, field, frame, grpcHeaders, grpcMessage, httpHeaders, opening } from "../../support/byte-stream.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { GET, getMessage } from "../../support/grpc-call.ts";
 
 const MIB = 1024 * 1024;
 const END_HEADERS = 4;

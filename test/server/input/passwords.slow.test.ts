@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inspect } from "node:util";
-import { connect } from "../../../src/client/index.js";
-import { startServer } from "../../../src/main/embedded/index.js";
-import { resolveServerConfig } from "../../../src/main/settings/server-config.js";
-import { SETTINGS, variableOf } from "../../../src/main/settings/settings.js";
-import { ETCD_FLAGS } from "../../../src/main/settings/sources/etcd/flags.js";
-import { readSources } from "../../../src/main/settings/sources/read-sources.js";
-import { synod } from "../../support/processes.js";
+import { connect } from "../../../src/client/index.ts";
+import { startServer } from "../../../src/main/embedded/index.ts";
+import { resolveServerConfig } from "../../../src/main/settings/server-config.ts";
+import { SETTINGS, variableOf } from "../../../src/main/settings/settings.ts";
+import { ETCD_FLAGS } from "../../../src/main/settings/sources/etcd/flags.ts";
+import { readSources } from "../../../src/main/settings/sources/read-sources.ts";
+import { synod } from "../../support/processes.ts";
 
 const PARTS = /open7|sesame/;
 const URL = "http://root:open7sesame@127.0.0.1:1";

@@ -5,15 +5,15 @@
  */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { concatBytes } from "../../../src/base/bytes.js";
-import { encodePeerFrame } from "../../../src/main/adapters/peer-frame.js";
-import { address, clusterId, diskId, replicaId, slot } from "../../../src/paxos/terms/ids.js";
-import { EMPTY_BEGINNING, type Header, type Hello, type Message, PEER_VERSION } from "../../../src/paxos/terms/message.js";
-import { converse, dial, field, frame, grpcHeaders, grpcMessage, opening, PREFACE } from "../../support/byte-stream.js";
-import { Cluster } from "../../support/cluster.js";
-import { DELETE, GET, getMessage, PUT, putMessage, RawChannel, STATUS, TrustedChannel } from "../../support/grpc-call.js";
-import { unaryOver } from "../../support/http2-call.js";
-import { synod } from "../../support/processes.js";
+import { concatBytes } from "../../../src/base/bytes.ts";
+import { encodePeerFrame } from "../../../src/main/adapters/peer-frame.ts";
+import { address, clusterId, diskId, replicaId, slot } from "../../../src/paxos/terms/ids.ts";
+import { EMPTY_BEGINNING, type Header, type Hello, type Message, PEER_VERSION } from "../../../src/paxos/terms/message.ts";
+import { converse, dial, field, frame, grpcHeaders, grpcMessage, opening, PREFACE } from "../../support/byte-stream.ts";
+import { Cluster } from "../../support/cluster.ts";
+import { DELETE, GET, getMessage, PUT, putMessage, RawChannel, STATUS, TrustedChannel } from "../../support/grpc-call.ts";
+import { unaryOver } from "../../support/http2-call.ts";
+import { synod } from "../../support/processes.ts";
 
 let cluster: Cluster;
 before(async () => {

@@ -5,9 +5,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { CloseSessionRequestSchema, PutRequestSchema, RegisterSessionResponseSchema } from "../../../src/api/gen/keyvaluestore_pb.js";
-import { Cluster } from "../../support/cluster.js";
-import { PUT, RawChannel } from "../../support/grpc-call.js";
+import { CloseSessionRequestSchema, PutRequestSchema, RegisterSessionResponseSchema } from "../../../src/api/gen/keyvaluestore_pb.ts";
+import { Cluster } from "../../support/cluster.ts";
+import { PUT, RawChannel } from "../../support/grpc-call.ts";
 
 const SERVICE = "/keyvaluestore.KeyValueStore";
 const SECRET_BYTES = 8;

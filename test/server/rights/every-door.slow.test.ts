@@ -7,17 +7,17 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { Admin } from "../../../src/api/gen/admin_pb.js";
-import { Auth, KV, Lease, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.js";
-import type { Rpc } from "../../../src/api/rpc/rpc.js";
-import { declaredCalls } from "../../../src/api/testing/table.js";
-import { secretOf } from "../../../src/grpc/tls/secret.js";
-import { startServer } from "../../../src/main/embedded/index.js";
-import { makeToken, TOKEN_MS } from "../../../src/main/http/token.js";
-import { askHttp } from "../../support/http-ask.js";
-import { freePorts, ROOT, SECRET } from "../../support/processes.js";
-import { addUser, bytes, tokenOf, under } from "./people.js";
-import { type Fields, type First, Visitor } from "./visitor.js";
+import { Admin } from "../../../src/api/gen/admin_pb.ts";
+import { Auth, KV, Lease, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import type { Rpc } from "../../../src/api/rpc/rpc.ts";
+import { declaredCalls } from "../../../src/api/testing/table.ts";
+import { secretOf } from "../../../src/grpc/tls/secret.ts";
+import { startServer } from "../../../src/main/embedded/index.ts";
+import { makeToken, TOKEN_MS } from "../../../src/main/http/token.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import { freePorts, ROOT, SECRET } from "../../support/processes.ts";
+import { addUser, bytes, tokenOf, under } from "./people.ts";
+import { type Fields, type First, Visitor } from "./visitor.ts";
 
 /** Each includes those before it. */
 const RANKS = ["nobody", "user", "read", "write", "root", "secret"] as const;

@@ -3,11 +3,11 @@
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { describe, type TestContext, test } from "node:test";
-import { etcdWithAllChecks } from "../../support/etcd.js";
-import { askHttp } from "../../support/http-ask.js";
-import { freePorts, ROOT, runProgram, startLogged, startProgram } from "../../support/processes.js";
-import { KINDS, type Kind, ROOT_PASSWORD, type Servers, withServers } from "../../support/stores.js";
-import { pause, until } from "../../support/wait.js";
+import { etcdWithAllChecks } from "../../support/etcd.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import { freePorts, ROOT, runProgram, startLogged, startProgram } from "../../support/processes.ts";
+import { KINDS, type Kind, ROOT_PASSWORD, type Servers, withServers } from "../../support/stores.ts";
+import { pause, until } from "../../support/wait.ts";
 
 const ETCD = etcdWithAllChecks()?.program ?? "";
 const ETCDCTL = join(dirname(ETCD), "etcdctl");

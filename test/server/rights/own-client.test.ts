@@ -1,12 +1,12 @@
 /** Users are turned on, and a password is set again, under a watch, a held lock and a waiting lock of the npm client. */
 import { deepEqual, equal, rejects } from "node:assert/strict";
 import { test } from "node:test";
-import { Auth, KV } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { connect } from "../../../src/client/index.js";
-import { startServer } from "../../../src/main/embedded/index.js";
-import { until } from "../../support/wait.js";
-import { addUser, bytes, tokenOf, under } from "./people.js";
-import { Visitor } from "./visitor.js";
+import { Auth, KV } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { connect } from "../../../src/client/index.ts";
+import { startServer } from "../../../src/main/embedded/index.ts";
+import { until } from "../../support/wait.ts";
+import { addUser, bytes, tokenOf, under } from "./people.ts";
+import { Visitor } from "./visitor.ts";
 
 test("a client that has its password goes on, until the password is another", async (t) => {
   await using server = await startServer({ inMemory: true, bcryptCost: 4 });

@@ -1,8 +1,8 @@
 /** Makes users through the Auth service. Each has a role of its own name, and its name as its password. */
-import { Permission_Type as Type } from "../../../src/api/gen/etcd/auth_pb.js";
-import { Auth } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { prefixEnd } from "../../../src/core/kv/model.js";
-import type { Visitor } from "./visitor.js";
+import { Permission_Type as Type } from "../../../src/api/gen/etcd/auth_pb.ts";
+import { Auth } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { prefixEnd } from "../../../src/core/kv/model.ts";
+import type { Visitor } from "./visitor.ts";
 
 export const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text));
 export const under = (prefix: string) => ({ key: bytes(prefix), rangeEnd: prefixEnd(bytes(prefix)) });

@@ -1,12 +1,12 @@
 /** What one caller has under way before an event, over each of its transports, and what becomes of all that afterwards. */
 import type { DescMethod } from "@bufbuild/protobuf";
-import { Election } from "../../../src/api/gen/etcd/election_pb.js";
-import { Lock } from "../../../src/api/gen/etcd/lock_pb.js";
-import { KV, Lease, Watch } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { GRPC_STATUS } from "../../../src/grpc/terms/status.js";
-import { until, within } from "../../support/wait.js";
-import { bytes, under } from "./people.js";
-import { type Fields, type First, LOST, type OpenCall, type Transport, type Visitor } from "./visitor.js";
+import { Election } from "../../../src/api/gen/etcd/election_pb.ts";
+import { Lock } from "../../../src/api/gen/etcd/lock_pb.ts";
+import { KV, Lease, Watch } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { GRPC_STATUS } from "../../../src/grpc/terms/status.ts";
+import { until, within } from "../../support/wait.ts";
+import { bytes, under } from "./people.ts";
+import { type Fields, type First, LOST, type OpenCall, type Transport, type Visitor } from "./visitor.ts";
 
 /** `resumes`: the call ended with UNAVAILABLE. `refused`: with any other refusal for lack of a proof or a right. */
 export type Outcome = "works" | "refused" | "resumes" | "lost";

@@ -5,17 +5,17 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Auth, KV } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { spareTokens } from "../../../src/api/rpc/auth/spare-tokens.js";
-import { nodePorts } from "../../../src/api/testing/users-of.js";
-import { GRPC_STATUS } from "../../../src/grpc/terms/status.js";
-import { secretOf } from "../../../src/grpc/tls/secret.js";
-import { startServer } from "../../../src/main/embedded/index.js";
-import { WatchStream } from "../../support/api-client.js";
-import { freePorts, SECRET } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
-import { addUser, under } from "./people.js";
-import { Visitor } from "./visitor.js";
+import { Auth, KV } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { spareTokens } from "../../../src/api/rpc/auth/spare-tokens.ts";
+import { nodePorts } from "../../../src/api/testing/users-of.ts";
+import { GRPC_STATUS } from "../../../src/grpc/terms/status.ts";
+import { secretOf } from "../../../src/grpc/tls/secret.ts";
+import { startServer } from "../../../src/main/embedded/index.ts";
+import { WatchStream } from "../../support/api-client.ts";
+import { freePorts, SECRET } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
+import { addUser, under } from "./people.ts";
+import { Visitor } from "./visitor.ts";
 
 test("a spare token's watch ends when its secret is removed, and new calls are refused", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "synod-test-"));

@@ -17,11 +17,11 @@ import {
   toJsonString,
 } from "@bufbuild/protobuf";
 import { WebSocket } from "ws";
-import { splitAddress } from "../../../src/base/address.js";
-import type { CallStatus, Channel } from "../../../src/grpc/channel.js";
-import { connect } from "../../../src/grpc/client.js";
-import { pathOf } from "../../../src/grpc/terms/path.js";
-import type { Security } from "../../../src/grpc/tls/client.js";
+import { splitAddress } from "../../../src/base/address.ts";
+import type { CallStatus, Channel } from "../../../src/grpc/channel.ts";
+import { connect } from "../../../src/grpc/client.ts";
+import { pathOf } from "../../../src/grpc/terms/path.ts";
+import type { Security } from "../../../src/grpc/tls/client.ts";
 
 export type Fields = Record<string, unknown>;
 export type Credentials = { readonly token?: string; readonly security?: Security; readonly origin?: string };

@@ -2,9 +2,9 @@
 import { once } from "node:events";
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import { splitAddress } from "../../../src/base/address.js";
-import type { ServerProcess } from "../server-process.js";
-import type { Link, Links } from "./links.js";
+import { splitAddress } from "../../../src/base/address.ts";
+import type { ServerProcess } from "../server-process.ts";
+import type { Link, Links } from "./links.ts";
 
 /** A sender is read no further while its link has this much to send, or its receiver this much to read. */
 const QUEUE_MS = 20;

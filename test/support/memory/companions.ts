@@ -1,11 +1,11 @@
 /** What other clients and members do while a store is emptied, filled and overwritten. A companion throws if it gets a wrong answer. */
-import { KV } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { keyAtShare, LARGE, type OverwriteOptions, type Overwritten, overwrite, type Shape, TINY } from "../fill.js";
-import { PATIENCE_MS, within } from "../wait.js";
-import { PacedReader, type ReaderCall, type ReadingOptions, type ReadOutcome } from "./paced-reader.js";
-import { READERS, type ReaderKind, type ReaderName, watchOf } from "./readers.js";
-import { ALL, type DeleteKind, LEASE, MIB, type Stage, WAIT_MS } from "./stage.js";
-import { events } from "./tallies.js";
+import { KV } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { keyAtShare, LARGE, type OverwriteOptions, type Overwritten, overwrite, type Shape, TINY } from "../fill.ts";
+import { PATIENCE_MS, within } from "../wait.ts";
+import { PacedReader, type ReaderCall, type ReadingOptions, type ReadOutcome } from "./paced-reader.ts";
+import { READERS, type ReaderKind, type ReaderName, watchOf } from "./readers.ts";
+import { ALL, type DeleteKind, LEASE, MIB, type Stage, WAIT_MS } from "./stage.ts";
+import { events } from "./tallies.ts";
 
 const WATCHERS = 200;
 /** The overwrites add up to this many times the limit, which is about five times the room for data and history at 512 MiB. */

@@ -2,16 +2,16 @@
 import type { IncomingHttpHeaders } from "node:http2";
 import type { Readable } from "node:stream";
 import { type DescMethod, fromJson, type JsonObject, toBinary } from "@bufbuild/protobuf";
-import { splitAddress } from "../../../src/base/address.js";
-import { messageOf } from "../../../src/base/errors.js";
-import { openSocket } from "../../../src/grpc/tls/client.js";
-import { secretOf } from "../../../src/grpc/tls/secret.js";
-import { grpcMessage } from "../byte-stream.js";
-import { openHttp } from "../http-ask.js";
-import { openCall, openSession } from "../http2-call.js";
-import { SECRET } from "../processes.js";
-import { pause } from "../wait.js";
-import type { Tally } from "./tallies.js";
+import { splitAddress } from "../../../src/base/address.ts";
+import { messageOf } from "../../../src/base/errors.ts";
+import { openSocket } from "../../../src/grpc/tls/client.ts";
+import { secretOf } from "../../../src/grpc/tls/secret.ts";
+import { grpcMessage } from "../byte-stream.ts";
+import { openHttp } from "../http-ask.ts";
+import { openCall, openSession } from "../http2-call.ts";
+import { SECRET } from "../processes.ts";
+import { pause } from "../wait.ts";
+import type { Tally } from "./tallies.ts";
 
 const PREFIX_BYTES = 5;
 const NEWLINE = 0x0a;

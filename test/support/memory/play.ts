@@ -1,9 +1,9 @@
 /** Runs rows of the table, on as few clusters as they allow. */
-import { present } from "../../../src/base/assert.js";
-import { messageOf } from "../../../src/base/errors.js";
-import type { Seat } from "./companions.js";
-import { COMPANIONS, type MemoryRow, STORES } from "./rows.js";
-import { SHARE_MAX, type Stage, type StageOptions, withStage } from "./stage.js";
+import { present } from "../../../src/base/assert.ts";
+import { messageOf } from "../../../src/base/errors.ts";
+import type { Seat } from "./companions.ts";
+import { COMPANIONS, type MemoryRow, STORES } from "./rows.ts";
+import { SHARE_MAX, type Stage, type StageOptions, withStage } from "./stage.ts";
 
 /** `text` has the peak of each step, and what the companion got. */
 export type RowResult = { readonly row: MemoryRow; readonly hasPassed: boolean; readonly text: string };

@@ -1,10 +1,10 @@
 /** Every kind of call for which a server keeps history or a state until its client has read the answer. */
 import type { JsonObject } from "@bufbuild/protobuf";
-import { Admin } from "../../../src/api/gen/admin_pb.js";
-import { KV, Lease, Maintenance, Watch } from "../../../src/api/gen/etcd/rpc_pb.js";
-import type { ReaderCall } from "./paced-reader.js";
-import { ALL, LEASE } from "./stage.js";
-import { backupParts, events, eventsInJson, keysAt, keysInJson, snapshotFile, snapshotFileInJson, type Tally } from "./tallies.js";
+import { Admin } from "../../../src/api/gen/admin_pb.ts";
+import { KV, Lease, Maintenance, Watch } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import type { ReaderCall } from "./paced-reader.ts";
+import { ALL, LEASE } from "./stage.ts";
+import { backupParts, events, eventsInJson, keysAt, keysInJson, snapshotFile, snapshotFileInJson, type Tally } from "./tallies.ts";
 
 export type ReaderKind = ReaderCall & {
   /** The check of an answer from a store with this many keys. */

@@ -1,6 +1,6 @@
 /** The table of `npm run bench -- memory --companions`: which companion joins which store, and at which servers. */
-import { LARGE, overwrite, TINY } from "../fill.js";
-import { PATIENCE_MS } from "../wait.js";
+import { LARGE, overwrite, TINY } from "../fill.ts";
+import { PATIENCE_MS } from "../wait.ts";
 import {
   type Companion,
   frozenMember,
@@ -10,9 +10,9 @@ import {
   restartedMember,
   type Seat,
   slowReaders,
-} from "./companions.js";
-import { READERS, type ReaderName } from "./readers.js";
-import { LEASE, type Stage } from "./stage.js";
+} from "./companions.ts";
+import { READERS, type ReaderName } from "./readers.ts";
+import { LEASE, type Stage } from "./stage.ts";
 
 /** The history holds a delete of this share of the quota, so that watchers can resume before it. */
 const RESUMABLE_SHARE = 0.4;

@@ -1,15 +1,15 @@
 /** Servers that each have a memory limit, the steps that fill and empty them, and their peaks of memory in each step. */
 import { type DescMethod, fromJson, type JsonObject, toBinary } from "@bufbuild/protobuf";
-import { KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { messageOf } from "../../../src/base/errors.js";
-import { VERSION_OVERHEAD_BYTES } from "../../../src/core/kv/limits.js";
-import { ApiClient } from "../api-client.js";
-import { grpcMessage } from "../byte-stream.js";
-import { type Cluster, type ClusterOptions, withCluster } from "../cluster.js";
-import { fill, type Shape } from "../fill.js";
-import { openCall, openSession } from "../http2-call.js";
-import { takePeakBytes, withMemoryLimit } from "../memory-limit.js";
-import { until } from "../wait.js";
+import { KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { messageOf } from "../../../src/base/errors.ts";
+import { VERSION_OVERHEAD_BYTES } from "../../../src/core/kv/limits.ts";
+import { ApiClient } from "../api-client.ts";
+import { grpcMessage } from "../byte-stream.ts";
+import { type Cluster, type ClusterOptions, withCluster } from "../cluster.ts";
+import { fill, type Shape } from "../fill.ts";
+import { openCall, openSession } from "../http2-call.ts";
+import { takePeakBytes, withMemoryLimit } from "../memory-limit.ts";
+import { until } from "../wait.ts";
 
 export const MIB = 1024 * 1024;
 /** A step fails if a server's resident memory reaches this share of its limit. */

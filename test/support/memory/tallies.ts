@@ -2,8 +2,8 @@
 import { createHash } from "node:crypto";
 import { fromBinary } from "@bufbuild/protobuf";
 import { BinaryReader, WireType } from "@bufbuild/protobuf/wire";
-import { BackupPartSchema } from "../../../src/api/gen/admin_pb.js";
-import { SnapshotResponseSchema, WatchResponseSchema } from "../../../src/api/gen/etcd/rpc_pb.js";
+import { BackupPartSchema } from "../../../src/api/gen/admin_pb.ts";
+import { SnapshotResponseSchema, WatchResponseSchema } from "../../../src/api/gen/etcd/rpc_pb.ts";
 
 /** A watch response up to this size may be a cancellation, and is decoded. */
 const CANCELLATION_BYTES_MAX = 1024;

@@ -3,10 +3,10 @@ import { doesNotMatch, equal, match } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { createServer } from "node:http";
 import { test } from "node:test";
-import { splitAddress } from "../../../src/base/address.js";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { ROOT } from "../../support/processes.js";
-import { Desk } from "./desk.js";
+import { splitAddress } from "../../../src/base/address.ts";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { ROOT } from "../../support/processes.ts";
+import { Desk } from "./desk.ts";
 
 const LACKS_ROOT = spawnSync("unshare", ["--mount", "mount", "-t", "tmpfs", "none", "/tmp"]).status !== 0 && "it needs root, and mounts";
 const etcd = (number: number, more = ""): string =>

@@ -2,10 +2,10 @@
 import { notEqual, ok } from "node:assert/strict";
 import { chmodSync, copyFileSync, mkdirSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
-import { temporaryFolder } from "../../../src/base/testing/temporary-folder.js";
-import { Host } from "../../support/host.js";
-import { freePorts, ROOT, SYNOD, SYNODCTL } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
+import { temporaryFolder } from "../../../src/base/testing/temporary-folder.ts";
+import { Host } from "../../support/host.ts";
+import { freePorts, ROOT, SYNOD, SYNODCTL } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
 
 const SERVERS_MAX = 6;
 

@@ -3,10 +3,10 @@ import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { askHttp } from "../../support/http-ask.js";
-import type { Running } from "../../support/running.js";
-import { Desk } from "./desk.js";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import type { Running } from "../../support/running.ts";
+import { Desk } from "./desk.ts";
 
 const [CERT, KEY] = ["c/server-127.0.0.1.crt", "c/server-127.0.0.1.key"];
 const FILES: Readonly<Record<string, string>> = {

@@ -6,11 +6,11 @@ import { type AddressInfo, createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { createServer as createTlsServer, type TlsOptions } from "node:tls";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { ROOT, SYNOD } from "../../support/processes.js";
-import { Relay } from "../../support/relay.js";
-import { buildOf, LAST_RELEASE } from "../../support/release.js";
-import { Desk } from "./desk.js";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { ROOT, SYNOD } from "../../support/processes.ts";
+import { Relay } from "../../support/relay.ts";
+import { buildOf, LAST_RELEASE } from "../../support/release.ts";
+import { Desk } from "./desk.ts";
 
 const DATA = join(ROOT, "src/grpc/testdata");
 const pairOf = (name: string): string => `--cert ${DATA}/${name}.pem --key ${DATA}/${name}-key.pem`;

@@ -3,10 +3,10 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { LACKS_RECENT_ETCDCTL } from "../../client/etcd/etcdctl.js";
-import type { Variables } from "../../support/host.js";
-import type { Running } from "../../support/running.js";
-import { Desk } from "./desk.js";
+import { LACKS_RECENT_ETCDCTL } from "../../client/etcd/etcdctl.ts";
+import type { Variables } from "../../support/host.ts";
+import type { Running } from "../../support/running.ts";
+import { Desk } from "./desk.ts";
 
 /** In a Desk, `etcdctl` is ours. */
 const REAL = spawnSync("sh", ["-c", "command -v etcdctl"], { encoding: "utf8" }).stdout.trim();

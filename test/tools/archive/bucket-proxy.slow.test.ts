@@ -7,10 +7,10 @@ import { readFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { openBucket } from "../../../src/tools/archive/bucket/open.js";
-import { freePorts, startLogged, synod } from "../../support/processes.js";
-import { until, within } from "../../support/wait.js";
-import { FakeAws, SECRETS } from "./fake-aws.js";
+import { openBucket } from "../../../src/tools/archive/bucket/open.ts";
+import { freePorts, startLogged, synod } from "../../support/processes.ts";
+import { until, within } from "../../support/wait.ts";
+import { FakeAws, SECRETS } from "./fake-aws.ts";
 
 const skip = spawnSync("tinyproxy", ["-v"]).status !== 0 && "tinyproxy is not installed (Debian: tinyproxy-bin)";
 const KEYS = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "hidden-key" };

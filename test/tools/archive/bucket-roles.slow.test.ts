@@ -9,10 +9,10 @@ import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { inspect } from "node:util";
-import { type Bucket, openBucket } from "../../../src/tools/archive/bucket/open.js";
-import { synod } from "../../support/processes.js";
-import { until, within } from "../../support/wait.js";
-import { FakeAws, HOUR_MS, SECRETS, WEB_TOKEN } from "./fake-aws.js";
+import { type Bucket, openBucket } from "../../../src/tools/archive/bucket/open.ts";
+import { synod } from "../../support/processes.ts";
+import { until, within } from "../../support/wait.ts";
+import { FakeAws, HOUR_MS, SECRETS, WEB_TOKEN } from "./fake-aws.ts";
 
 type Variables = Record<string, string>;
 const INSTANCE = { AWS_EC2_METADATA_DISABLED: "false" };

@@ -7,12 +7,12 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { inspect } from "node:util";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { listAll } from "../../../src/tools/archive/bucket/bucket.js";
-import { type Bucket, openBucket } from "../../../src/tools/archive/bucket/open.js";
-import { Garage, LACKS_GARAGE } from "../../support/garage.js";
-import { KMS_KEY, LACKS_MINIO, Minio } from "../../support/minio.js";
-import { eachOf } from "../../support/wait.js";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { listAll } from "../../../src/tools/archive/bucket/bucket.ts";
+import { type Bucket, openBucket } from "../../../src/tools/archive/bucket/open.ts";
+import { Garage, LACKS_GARAGE } from "../../support/garage.ts";
+import { KMS_KEY, LACKS_MINIO, Minio } from "../../support/minio.ts";
+import { eachOf } from "../../support/wait.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "synod-bucket-"));
 after(() => rmSync(scratch, { recursive: true }));

@@ -1,6 +1,6 @@
 /** What a cluster holds and what a snapshot file holds, in one form. */
-import { BoltReader } from "../../../src/core/etcd-file/bolt-reader.js";
-import { importStore } from "../../../src/core/etcd-file/import.js";
+import { BoltReader } from "../../../src/core/etcd-file/bolt-reader.ts";
+import { importStore } from "../../../src/core/etcd-file/import.ts";
 
 type AnyPair = Record<"key" | "value", Uint8Array> & Record<"createRevision" | "modRevision" | "version" | "lease", number | bigint>;
 

@@ -7,9 +7,9 @@ import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { temporaryFolder } from "../../../src/base/testing/temporary-folder.js";
-import { sign } from "../../../src/main/tls/x509.js";
-import { NO_AWS } from "../../support/processes.js";
+import { temporaryFolder } from "../../../src/base/testing/temporary-folder.ts";
+import { sign } from "../../../src/main/tls/x509.ts";
+import { NO_AWS } from "../../support/processes.ts";
 
 export const HOUR_MS = 3_600_000;
 /** Every secret of these tests has the word "hidden", or begins as a JWT does. */

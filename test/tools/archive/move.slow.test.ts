@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ArchiverProcess } from "../../support/archiver.js";
-import { synod } from "../../support/processes.js";
-import { Site, skip } from "../migrate/site.js";
+import { ArchiverProcess } from "../../support/archiver.ts";
+import { synod } from "../../support/processes.ts";
+import { Site, skip } from "../migrate/site.ts";
 
 test("an archiver follows a move from etcd to Synod and back without a flag", { skip }, async (t) => {
   await using site = await Site.create({ size: 1 });

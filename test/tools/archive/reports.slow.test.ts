@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
-import { ArchiverProcess } from "../../support/archiver.js";
-import { synod } from "../../support/processes.js";
-import { withServers } from "../../support/stores.js";
-import { pause } from "../../support/wait.js";
+import { ArchiverProcess } from "../../support/archiver.ts";
+import { synod } from "../../support/processes.ts";
+import { withServers } from "../../support/stores.ts";
+import { pause } from "../../support/wait.ts";
 
 /** More than the doubt of a running archiver. */
 const DOWN_MS = 3100;

@@ -6,10 +6,10 @@
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { cpSync, readdirSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
-import { parseName } from "../../../src/tools/archive/format/names.js";
-import { ArchiverProcess } from "../../support/archiver.js";
-import { type RunResult, synod } from "../../support/processes.js";
-import { type Servers, testOnBoth } from "../../support/stores.js";
+import { parseName } from "../../../src/tools/archive/format/names.ts";
+import { ArchiverProcess } from "../../support/archiver.ts";
+import { type RunResult, synod } from "../../support/processes.ts";
+import { type Servers, testOnBoth } from "../../support/stores.ts";
 
 /** `KEY=VALUE` is a put, `KEY` a deletion. Each takes one revision. */
 type Writes = readonly string[];

@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { constants, createServer, type ServerHttp2Stream } from "node:http2";
 import { type AddressInfo, createServer as createTcpServer, type Server } from "node:net";
 import { type TestContext, test } from "node:test";
-import { KV } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { BalancingClient } from "../../support/balancing-client.js";
-import { PATIENCE_MS, until } from "../../support/wait.js";
+import { KV } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { BalancingClient } from "../../support/balancing-client.ts";
+import { PATIENCE_MS, until } from "../../support/wait.ts";
 
 type Handler = (stream: ServerHttp2Stream) => void;
 

@@ -2,10 +2,10 @@
 /** The counts of `npm run bench -- counts` repeat, on whatever machine, and see the work of each server. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { count, LACKS_TOOLS } from "../../../bench/call-cost/count.js";
-import { ROWS } from "../../../bench/call-cost/rows.js";
-import { temporaryFolder } from "../../../src/base/testing/temporary-folder.js";
-import { ROOT } from "../../support/processes.js";
+import { count, LACKS_TOOLS } from "../../../bench/call-cost/count.ts";
+import { ROWS } from "../../../bench/call-cost/rows.ts";
+import { temporaryFolder } from "../../../src/base/testing/temporary-folder.ts";
+import { ROOT } from "../../support/processes.ts";
 
 const PUTS = 200;
 const VALUE_BYTES = 256;

@@ -1,8 +1,8 @@
 /** Tests the arithmetic behind the demo's figures and picture on writes made up here: slowest, longest gap, take-over, errors, and where things are drawn. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { draw } from "../../../bench/failover/picture.js";
-import { headline, type Run, sparkline, summarize, type Write } from "../../../bench/failover/summary.js";
+import { draw } from "../../../bench/failover/picture.ts";
+import { headline, type Run, sparkline, summarize, type Write } from "../../../bench/failover/summary.ts";
 
 const write = (startedMs: number, tookMs: number, server: number, isDone = true): Write => ({ startedMs, tookMs, server, isDone });
 

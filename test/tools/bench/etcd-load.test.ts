@@ -5,16 +5,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { create, type DescMessage, fromBinary, type MessageInitShape, type MessageShape, toBinary } from "@bufbuild/protobuf";
-import { CallLoad } from "../../../bench/common/load/call-load.js";
-import type { Job, Work } from "../../../bench/common/load/job.js";
-import { KeepAlives } from "../../../bench/common/load/keep-alives.js";
-import type { Load } from "../../../bench/common/load/load.js";
-import { KEY_PREFIX } from "../../../bench/common/load/messages.js";
-import { ProductionLoad } from "../../../bench/common/load/production-load.js";
-import { Tally } from "../../../bench/common/load/tally.js";
-import * as wire from "../../../src/api/gen/etcd/rpc_pb.js";
-import { GrpcServer } from "../../../src/grpc/server.js";
-import type { ServerStream, UnaryHandler } from "../../../src/grpc/terms/service.js";
+import { CallLoad } from "../../../bench/common/load/call-load.ts";
+import type { Job, Work } from "../../../bench/common/load/job.ts";
+import { KeepAlives } from "../../../bench/common/load/keep-alives.ts";
+import type { Load } from "../../../bench/common/load/load.ts";
+import { KEY_PREFIX } from "../../../bench/common/load/messages.ts";
+import { ProductionLoad } from "../../../bench/common/load/production-load.ts";
+import { Tally } from "../../../bench/common/load/tally.ts";
+import * as wire from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { GrpcServer } from "../../../src/grpc/server.ts";
+import type { ServerStream, UnaryHandler } from "../../../src/grpc/terms/service.ts";
 
 type Pair = { readonly key: Uint8Array; readonly value: Uint8Array; readonly modRevision: bigint };
 type Of<Desc extends DescMessage> = MessageInitShape<Desc>;

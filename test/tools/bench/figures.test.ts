@@ -3,13 +3,13 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { drawChart } from "../../../bench/common/chart.js";
-import { bothWays, pairRatios, spread, turns } from "../../../bench/common/statistics.js";
-import { headline, publishedTable } from "../../../bench/throughput/published.js";
-import { pairsOf, passage, type Run, ratiosOf, table, verdict } from "../../../bench/throughput/report.js";
-import { API_SERVER, pickRows, ROWS, type Row } from "../../../bench/throughput/rows.js";
-import { RESULTS } from "../../support/page.js";
-import { ROOT } from "../../support/processes.js";
+import { drawChart } from "../../../bench/common/chart.ts";
+import { bothWays, pairRatios, spread, turns } from "../../../bench/common/statistics.ts";
+import { headline, publishedTable } from "../../../bench/throughput/published.ts";
+import { pairsOf, passage, type Run, ratiosOf, table, verdict } from "../../../bench/throughput/report.ts";
+import { API_SERVER, pickRows, ROWS, type Row } from "../../../bench/throughput/rows.ts";
+import { RESULTS } from "../../support/page.ts";
+import { ROOT } from "../../support/processes.ts";
 
 const rowNamed = (name: string): Row => ROWS.find((row) => row.name === name) ?? assert.fail(name);
 

@@ -1,7 +1,7 @@
 /** The table of `npm run bench -- large`, from made-up runs: it shows each missed target and each failure. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { textOf } from "../../../bench/large-store/table.js";
+import { textOf } from "../../../bench/large-store/table.ts";
 
 const side = (system: string, cpu: number, failed: number) => ({
   system,

@@ -5,15 +5,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { Call, type Method } from "../../../bench/common/load/call.js";
-import { Connection } from "../../../bench/common/load/connection.js";
-import { APIS, type ApiName, Gets, KEY_BYTES, Puts } from "../../../bench/common/load/messages.js";
-import { bytesField, GRPC_PREFIX_BYTES, numberField } from "../../../bench/common/load/protobuf.js";
-import { openPlain } from "../../../bench/common/load/socket.js";
-import { GetRequestSchema, GetResponseSchema, PutRequestSchema } from "../../../src/api/gen/keyvaluestore_pb.js";
-import { GrpcServer } from "../../../src/grpc/server.js";
-import type { UnaryHandler } from "../../../src/grpc/terms/service.js";
-import { GRPC_STATUS } from "../../../src/grpc/terms/status.js";
+import { Call, type Method } from "../../../bench/common/load/call.ts";
+import { Connection } from "../../../bench/common/load/connection.ts";
+import { APIS, type ApiName, Gets, KEY_BYTES, Puts } from "../../../bench/common/load/messages.ts";
+import { bytesField, GRPC_PREFIX_BYTES, numberField } from "../../../bench/common/load/protobuf.ts";
+import { openPlain } from "../../../bench/common/load/socket.ts";
+import { GetRequestSchema, GetResponseSchema, PutRequestSchema } from "../../../src/api/gen/keyvaluestore_pb.ts";
+import { GrpcServer } from "../../../src/grpc/server.ts";
+import type { UnaryHandler } from "../../../src/grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../../src/grpc/terms/status.ts";
 
 const EMPTY = new Uint8Array(0);
 

@@ -1,7 +1,7 @@
 /** The table of the scenarios, from their printed outputs. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Played, scenarioTable } from "../../../bench/throughput/scenarios.js";
+import { type Played, scenarioTable } from "../../../bench/throughput/scenarios.ts";
 
 const outputOf = (cpu: number, memory: number): string =>
   `Patroni 3\n\nduration         140 s\nCPU time         ${cpu} s, all\nresident memory  ${memory} MiB\ndisk             64 MiB\n`;

@@ -2,12 +2,12 @@
 /** The soak's load on real servers for a few seconds, and its table and chart on made-up samples. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { inProduction, synodAt } from "../../../bench/common/systems.js";
-import { SoakLoad } from "../../../bench/soak/load.js";
-import { soakChart, soakTable } from "../../../bench/soak/report.js";
-import { ROOT } from "../../support/processes.js";
-import { withServers } from "../../support/stores.js";
-import { pauseUntil } from "../../support/wait.js";
+import { inProduction, synodAt } from "../../../bench/common/systems.ts";
+import { SoakLoad } from "../../../bench/soak/load.ts";
+import { soakChart, soakTable } from "../../../bench/soak/report.ts";
+import { ROOT } from "../../support/processes.ts";
+import { withServers } from "../../support/stores.ts";
+import { pauseUntil } from "../../support/wait.ts";
 
 test("the soak's load passes its checks, and notices an update that is not its own", async () => {
   await withServers("Synod", inProduction(synodAt(ROOT)).options, async (servers) => {

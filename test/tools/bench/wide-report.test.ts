@@ -1,8 +1,8 @@
 /** The tables and the verdict of the wide benchmark, from made-up turns; and the inputs that a seed gives. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Input } from "../../../bench/wide/input.js";
-import { meansTable, type Result, rankingTable, type Sides, verdict } from "../../../bench/wide/report.js";
+import { Input } from "../../../bench/wide/input.ts";
+import { meansTable, type Result, rankingTable, type Sides, verdict } from "../../../bench/wide/report.ts";
 
 /** Synod's cost for an operation in each round, against a cost of 10. */
 const sides = (...costs: readonly number[]): Sides => [

@@ -2,17 +2,17 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { synodAt } from "../../../bench/common/systems.js";
-import { Input } from "../../../bench/wide/input.js";
-import { measure, TRIAL } from "../../../bench/wide/measure.js";
-import { overwrite, rising, under } from "../../../bench/wide/pairs.js";
-import type { Case } from "../../../bench/wide/row.js";
-import { CASES } from "../../../bench/wide/rows/all.js";
-import { type Keys, PREFIX } from "../../../bench/wide/rows/ranges.js";
-import { Stage } from "../../../bench/wide/stage.js";
-import { KV } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { ROOT, runProgram } from "../../support/processes.js";
+import { synodAt } from "../../../bench/common/systems.ts";
+import { Input } from "../../../bench/wide/input.ts";
+import { measure, TRIAL } from "../../../bench/wide/measure.ts";
+import { overwrite, rising, under } from "../../../bench/wide/pairs.ts";
+import type { Case } from "../../../bench/wide/row.ts";
+import { CASES } from "../../../bench/wide/rows/all.ts";
+import { type Keys, PREFIX } from "../../../bench/wide/rows/ranges.ts";
+import { Stage } from "../../../bench/wide/stage.ts";
+import { KV } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { ROOT, runProgram } from "../../support/processes.ts";
 
 const rowNamed = (name: string): Case => CASES.find((row) => row.name === name) ?? assert.fail(name);
 

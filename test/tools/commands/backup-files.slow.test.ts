@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { prepare, restore, restoreAsFounder } from "../../../src/main/files/last-resort.js";
-import { saveBackup } from "../../../src/main/files/save-backup.js";
-import { withCluster } from "../../support/cluster.js";
-import { ending, runProgram, SYNOD, spawnSynod } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
+import { prepare, restore, restoreAsFounder } from "../../../src/main/files/last-resort.ts";
+import { saveBackup } from "../../../src/main/files/save-backup.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { ending, runProgram, SYNOD, spawnSynod } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
 
 /** Ctrl-C as soon as `bytes` are written. */
 function interruptedAt(bytes: number) {

@@ -7,11 +7,11 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { connect } from "../../../src/client/index.js";
-import { AdminClient } from "../../../src/tools/common/admin-client.js";
-import { withCluster } from "../../support/cluster.js";
-import { ending, freePorts, startSynod, synod } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
+import { connect } from "../../../src/client/index.ts";
+import { AdminClient } from "../../../src/tools/common/admin-client.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { ending, freePorts, startSynod, synod } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
 
 const LARGE_KEYS = 24;
 const LARGE_BYTES = 600_000;

@@ -6,11 +6,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { credentials } from "@grpc/grpc-js";
-import { LACKS_ETCDCTL } from "../../client/etcd/etcdctl.js";
-import { LACKS_ETCD } from "../../support/etcd.js";
-import { RawChannel } from "../../support/grpc-call.js";
-import { ending, freePorts, runProgram, SYNOD, spawnProgram, synod } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
+import { LACKS_ETCDCTL } from "../../client/etcd/etcdctl.ts";
+import { LACKS_ETCD } from "../../support/etcd.ts";
+import { RawChannel } from "../../support/grpc-call.ts";
+import { ending, freePorts, runProgram, SYNOD, spawnProgram, synod } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
 
 /** Other loopback addresses than 127.0.0.1 exist by themselves only on Linux. */
 const LACKS_ADDRESSES = process.platform !== "linux" && "needs the addresses 127.0.0.2 and 127.0.0.3";

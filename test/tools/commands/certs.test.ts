@@ -6,7 +6,7 @@ import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { synod } from "../../support/processes.js";
+import { synod } from "../../support/processes.ts";
 
 const LACKS_OPENSSL = spawnSync("openssl", ["version"]).status !== 0 && "openssl is not installed";
 const ODD_USER = "#../é, O=x 'y'";

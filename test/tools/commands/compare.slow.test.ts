@@ -3,15 +3,15 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Caller } from "../../../src/client/calls/caller.js";
-import { connect } from "../../../src/client/index.js";
-import { Lease } from "../../../src/client/wire/etcd.js";
-import { etcdCluster } from "../../../src/tools/common/follow/etcd-cluster.js";
-import { takeInventory } from "../../../src/tools/compare/inventory.js";
-import { LACKS_ETCD } from "../../support/etcd.js";
-import { runProgram, SYNODCTL } from "../../support/processes.js";
-import { withBoth } from "../../support/stores.js";
-import { PATIENCE_MS } from "../../support/wait.js";
+import { Caller } from "../../../src/client/calls/caller.ts";
+import { connect } from "../../../src/client/index.ts";
+import { Lease } from "../../../src/client/wire/etcd.ts";
+import { etcdCluster } from "../../../src/tools/common/follow/etcd-cluster.ts";
+import { takeInventory } from "../../../src/tools/compare/inventory.ts";
+import { LACKS_ETCD } from "../../support/etcd.ts";
+import { runProgram, SYNODCTL } from "../../support/processes.ts";
+import { withBoth } from "../../support/stores.ts";
+import { PATIENCE_MS } from "../../support/wait.ts";
 
 /** More than the first page holds, and more than are shown. */
 const MANY_KEYS = 140;

@@ -3,10 +3,10 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect, json } from "../../../src/client/index.js";
-import { runProgram, SYNODCTL, spawnProgram } from "../../support/processes.js";
-import { Running } from "../../support/running.js";
-import { testOnBoth } from "../../support/stores.js";
+import { connect, json } from "../../../src/client/index.ts";
+import { runProgram, SYNODCTL, spawnProgram } from "../../support/processes.ts";
+import { Running } from "../../support/running.ts";
+import { testOnBoth } from "../../support/stores.ts";
 
 const numbered = (count: number, value = ""): Record<string, string> =>
   Object.fromEntries(Array.from({ length: count }, (_, at) => [String(at).padStart(4, "0"), value]));

@@ -3,16 +3,16 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { logoutLeaseOf } from "../../../src/core/kv/leases/logout-leases.js";
-import { secretOf } from "../../../src/grpc/tls/secret.js";
-import { endOf, makeToken, TOKEN_MS } from "../../../src/main/http/token.js";
-import { withCluster } from "../../support/cluster.js";
-import { askHttp } from "../../support/http-ask.js";
-import { ROOT, SECRET, synod } from "../../support/processes.js";
-import { CHEAP_LOGINS, ROOT_PASSWORD, withServers } from "../../support/stores.js";
-import { Up } from "../../support/up.js";
-import { until } from "../../support/wait.js";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { logoutLeaseOf } from "../../../src/core/kv/leases/logout-leases.ts";
+import { secretOf } from "../../../src/grpc/tls/secret.ts";
+import { endOf, makeToken, TOKEN_MS } from "../../../src/main/http/token.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import { ROOT, SECRET, synod } from "../../support/processes.ts";
+import { CHEAP_LOGINS, ROOT_PASSWORD, withServers } from "../../support/stores.ts";
+import { Up } from "../../support/up.ts";
+import { until } from "../../support/wait.ts";
 
 const PUT = '{"key":"YQ=="}';
 

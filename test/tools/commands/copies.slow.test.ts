@@ -1,7 +1,7 @@
 /** Each command that makes a copy, at a member that is cut off or starts alone, and with leased keys. A copy is right, or it fails. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { Desk } from "../advice/desk.js";
+import { Desk } from "../advice/desk.ts";
 
 /** Server `at` of a cluster whose members are `peers`. */
 const server = (at: number, ...peers: readonly number[]): string =>

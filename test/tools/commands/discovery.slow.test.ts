@@ -1,10 +1,10 @@
 // Only in a full run.
 /** `--discovery-srv` with a name server of the test's own. The same lines run on Synod and on etcd, each with its own etcdctl. */
 import { equal, match, notEqual } from "node:assert/strict";
-import { LACKS_ETCD_35, play } from "../../client/etcd/runbooks/play.js";
-import { startDnsServer } from "../../support/dns-server.js";
-import type { Host } from "../../support/host.js";
-import { networkTest } from "../../support/own-network.js";
+import { LACKS_ETCD_35, play } from "../../client/etcd/runbooks/play.ts";
+import { startDnsServer } from "../../support/dns-server.ts";
+import type { Host } from "../../support/host.ts";
+import { networkTest } from "../../support/own-network.ts";
 
 const CA = "--cacert synod-certs/ca.crt";
 const STRICT = `${CA} --insecure-discovery=false`;

@@ -4,8 +4,8 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { freePorts, runProgram, SYNOD, synod } from "../../support/processes.js";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { freePorts, runProgram, SYNOD, synod } from "../../support/processes.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-endless-"));
 after(() => rmSync(folder, { recursive: true }));

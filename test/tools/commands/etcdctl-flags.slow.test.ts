@@ -2,9 +2,9 @@
 /** The flags that etcdctl got in 3.6 and 3.7 have their effect, against a real server. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { askHttp } from "../../support/http-ask.js";
-import { until } from "../../support/wait.js";
-import { User } from "./user.js";
+import { askHttp } from "../../support/http-ask.ts";
+import { until } from "../../support/wait.ts";
+import { User } from "./user.ts";
 
 const user = await User.create();
 

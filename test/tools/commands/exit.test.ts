@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { SYNOD_SCRIPT } from "../../support/processes.js";
+import { SYNOD_SCRIPT } from "../../support/processes.ts";
 
 /** Just before the exit, gives the compiler work and takes the heap far past its limit. The array is never touched. */
 const PRELOAD = `

@@ -5,8 +5,8 @@
  */
 import { doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { networkTest } from "../../support/own-network.js";
-import { Desk } from "../advice/desk.js";
+import { networkTest } from "../../support/own-network.ts";
+import { Desk } from "../advice/desk.ts";
 
 const skip = ["debugfs", "xfs_db"].some((program) => spawnSync(program, ["-V"]).error) && "e2fsprogs or xfsprogs is not installed";
 const LIMITS = { timeout: 300_000, skip };

@@ -2,11 +2,11 @@
 /** A new user's first outage: `synod up`, then servers die, and no command is given --endpoints. Each answer must be true and of use. */
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { splitAddress } from "../../../src/base/address.js";
-import { findLocalServers } from "../../../src/tools/common/connect/local-cluster.js";
-import { synod } from "../../support/processes.js";
-import { Up } from "../../support/up.js";
-import { until } from "../../support/wait.js";
+import { splitAddress } from "../../../src/base/address.ts";
+import { findLocalServers } from "../../../src/tools/common/connect/local-cluster.ts";
+import { synod } from "../../support/processes.ts";
+import { Up } from "../../support/up.ts";
+import { until } from "../../support/wait.ts";
 
 test("the first outage", async (t) => {
   const up = await Up.start(3);

@@ -2,13 +2,13 @@
 /** Commands that are open while servers die. They name no address, so the test needs port 8000, on a network of its own. */
 import { doesNotMatch, equal, match } from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { play } from "../../client/etcd/runbooks/play.js";
-import type { Host } from "../../support/host.js";
-import { networkTest } from "../../support/own-network.js";
-import { ending, spawnProgram } from "../../support/processes.js";
-import { Running } from "../../support/running.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
-import { pause, until } from "../../support/wait.js";
+import { play } from "../../client/etcd/runbooks/play.ts";
+import type { Host } from "../../support/host.ts";
+import { networkTest } from "../../support/own-network.ts";
+import { ending, spawnProgram } from "../../support/processes.ts";
+import { Running } from "../../support/running.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
+import { pause, until } from "../../support/wait.ts";
 
 useDefaultTimeouts();
 

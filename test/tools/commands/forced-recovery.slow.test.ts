@@ -8,8 +8,8 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { withCluster } from "../../support/cluster.js";
-import { type RunResult, synod } from "../../support/processes.js";
+import { withCluster } from "../../support/cluster.ts";
+import { type RunResult, synod } from "../../support/processes.ts";
 
 const REVISIONS_SKIPPED = 1_000_000_000n;
 

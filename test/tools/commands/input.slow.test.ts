@@ -5,12 +5,12 @@ import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fc } from "../../../src/base/testing/fast-check.js";
-import { bytes } from "../../../src/client/index.js";
-import { bytesOf, quote, textOf } from "../../../src/terminal/output/text.js";
-import { quoteWord } from "../../../src/tools/prompt/parse.js";
-import { ROOT } from "../../support/processes.js";
-import { User } from "./user.js";
+import { fc } from "../../../src/base/testing/fast-check.ts";
+import { bytes } from "../../../src/client/index.ts";
+import { bytesOf, quote, textOf } from "../../../src/terminal/output/text.ts";
+import { quoteWord } from "../../../src/tools/prompt/parse.ts";
+import { ROOT } from "../../support/processes.ts";
+import { User } from "./user.ts";
 
 const SYNOD = join(ROOT, "bin", "synod");
 const user = await User.create();

@@ -4,8 +4,8 @@ import { existsSync, mkdtempSync, readdirSync, readlinkSync, rmSync, writeFileSy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { loadInventory, saveInventory } from "../../../src/tools/compare/inventory.js";
-import { until } from "../../support/wait.js";
+import { loadInventory, saveInventory } from "../../../src/tools/compare/inventory.ts";
+import { until } from "../../support/wait.ts";
 
 const OPEN_FILES = "/proc/self/fd";
 

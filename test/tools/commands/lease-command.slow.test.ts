@@ -2,9 +2,9 @@
 /** `synod lease` as a user runs it, step by step: the sentences are those of etcdctl. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { withCluster } from "../../support/cluster.js";
-import { ending, spawnSynod, synod } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
+import { withCluster } from "../../support/cluster.ts";
+import { ending, spawnSynod, synod } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
 
 /** Seconds; the lease is renewed after a third of them. */
 const TTL = 15;

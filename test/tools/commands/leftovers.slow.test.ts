@@ -4,8 +4,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { withCluster } from "../../support/cluster.js";
-import { SECRET, synod } from "../../support/processes.js";
+import { withCluster } from "../../support/cluster.ts";
+import { SECRET, synod } from "../../support/processes.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-leftovers-"));
 after(() => rmSync(folder, { recursive: true }));

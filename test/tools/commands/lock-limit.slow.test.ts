@@ -1,9 +1,9 @@
 /** `synodctl lock` gives up on a lock that is taken, on real servers of both stores. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { connect } from "../../../src/client/index.js";
-import { runProgram, SYNODCTL } from "../../support/processes.js";
-import { testOnBoth } from "../../support/stores.js";
-import { until } from "../../support/wait.js";
+import { connect } from "../../../src/client/index.ts";
+import { runProgram, SYNODCTL } from "../../support/processes.ts";
+import { testOnBoth } from "../../support/stores.ts";
+import { until } from "../../support/wait.ts";
 
 testOnBoth("lock with a limit", {}, async (servers, t) => {
   await using db = connect(servers.endpoints, { timeoutMs: 30_000 });

@@ -2,10 +2,10 @@
 import { doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { decodeEndNote } from "../../../src/core/storage/wal/end-note.js";
-import { buildOf, LAST_RELEASE } from "../../support/release.js";
-import { until } from "../../support/wait.js";
-import { Desk } from "../advice/desk.js";
+import { decodeEndNote } from "../../../src/core/storage/wal/end-note.ts";
+import { buildOf, LAST_RELEASE } from "../../support/release.ts";
+import { until } from "../../support/wait.ts";
+import { Desk } from "../advice/desk.ts";
 
 const server = (dataDir: string, program = "synod"): string =>
   `${program} server --data-dir ${dataDir} --my-addr $C1 --my-paxos $P1 --replica $P1`;

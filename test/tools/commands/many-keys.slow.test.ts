@@ -2,11 +2,11 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { Caller } from "../../../src/client/calls/caller.js";
-import type { RangeResponse } from "../../../src/client/wire/etcd.js";
-import { readLevel } from "../../../src/tools/keys/browse.js";
-import { User } from "./user.js";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { Caller } from "../../../src/client/calls/caller.ts";
+import type { RangeResponse } from "../../../src/client/wire/etcd.ts";
+import { readLevel } from "../../../src/tools/keys/browse.ts";
+import { User } from "./user.ts";
 
 const user = await User.create();
 const { db } = user;

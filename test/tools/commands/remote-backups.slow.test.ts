@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CutNetwork } from "../../support/cut-network.js";
-import { networkTest } from "../../support/own-network.js";
-import { ending, type RunResult, SECRET, SYNOD, startLogged, synod } from "../../support/processes.js";
-import { until, within } from "../../support/wait.js";
+import { CutNetwork } from "../../support/cut-network.ts";
+import { networkTest } from "../../support/own-network.ts";
+import { ending, type RunResult, SECRET, SYNOD, startLogged, synod } from "../../support/processes.ts";
+import { until, within } from "../../support/wait.ts";
 
 /** The run below `unshare` has a temporary folder of its own. */
 const fileOf = (name: string): string => join(tmpdir(), name);

@@ -2,10 +2,10 @@
 /** STOP and START at the prompt of `npm start`, a second apart, with the default timeouts. Servers may be restarted at any time. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { nextInt, seedPrng } from "../../../src/base/prng.js";
-import { SEED } from "../../../src/base/testing/run-settings.js";
-import { shell, type } from "../../release/manual/reader.js";
-import { pause, until } from "../../support/wait.js";
+import { nextInt, seedPrng } from "../../../src/base/prng.ts";
+import { SEED } from "../../../src/base/testing/run-settings.ts";
+import { shell, type } from "../../release/manual/reader.ts";
+import { pause, until } from "../../support/wait.ts";
 
 const SERVERS = [1, 2, 3, 4, 5];
 const APART_MS = 1000;

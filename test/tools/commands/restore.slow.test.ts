@@ -2,7 +2,7 @@
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { readdirSync, renameSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { Desk } from "../advice/desk.js";
+import { Desk } from "../advice/desk.ts";
 
 const ALL_ANSWER = /^(?=(.*voter +yes){3}).*observer +yes/s;
 

@@ -6,12 +6,12 @@ import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { type Client, connect } from "../../../src/client/index.js";
-import { etcdWithAllChecks } from "../../support/etcd.js";
-import { type RunResult, spawnSynod, synod } from "../../support/processes.js";
-import { Running } from "../../support/running.js";
-import { CHEAP_LOGINS, KINDS, lacks, type Servers, withServers } from "../../support/stores.js";
-import { PATIENCE_MS, until } from "../../support/wait.js";
+import { type Client, connect } from "../../../src/client/index.ts";
+import { etcdWithAllChecks } from "../../support/etcd.ts";
+import { type RunResult, spawnSynod, synod } from "../../support/processes.ts";
+import { Running } from "../../support/running.ts";
+import { CHEAP_LOGINS, KINDS, lacks, type Servers, withServers } from "../../support/stores.ts";
+import { PATIENCE_MS, until } from "../../support/wait.ts";
 
 /** Far below the default, so that a few thousand keys take long enough to be interrupted. */
 const OPERATIONS_MAX = 8;

@@ -1,10 +1,10 @@
 // Only in a full run.
 /** What commands show and say to a user with few rights, on Synod and on a real etcd. */
 import { equal, match } from "node:assert/strict";
-import { connect } from "../../../src/client/index.js";
-import { runProgram, SYNODCTL } from "../../support/processes.js";
-import { CHEAP_LOGINS, ROOT_PASSWORD, testOnBoth } from "../../support/stores.js";
-import { PATIENCE_MS } from "../../support/wait.js";
+import { connect } from "../../../src/client/index.ts";
+import { runProgram, SYNODCTL } from "../../support/processes.ts";
+import { CHEAP_LOGINS, ROOT_PASSWORD, testOnBoth } from "../../support/stores.ts";
+import { PATIENCE_MS } from "../../support/wait.ts";
 
 /** More than a page of `ls` holds. */
 const MANY_KEYS = 510;

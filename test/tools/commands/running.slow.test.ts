@@ -4,9 +4,9 @@ import { equal, match } from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
-import { Relay } from "../../support/relay.js";
-import { until, within } from "../../support/wait.js";
-import { User } from "./user.js";
+import { Relay } from "../../support/relay.ts";
+import { until, within } from "../../support/wait.ts";
+import { User } from "./user.ts";
 
 const [user, other] = await Promise.all([User.create(), User.create()]);
 const { db } = user;

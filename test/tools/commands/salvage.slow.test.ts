@@ -3,8 +3,8 @@ import { equal, match } from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Desk } from "../advice/desk.js";
-import { blockWith } from "../drills/pages.js";
+import { Desk } from "../advice/desk.ts";
+import { blockWith } from "../drills/pages.ts";
 
 const etcd = (dataDir: string): string => `etcd --data-dir ${dataDir} --listen-client-urls http://$C1 --listen-peer-urls http://$P1`;
 const SALVAGE = `${blockWith("recovery", "--salvage").replace("/var/lib/synod/data", "old").replace("10.0.0.1:9000", "$P1")} --yes`;

@@ -6,14 +6,14 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connect } from "../../../src/client/index.js";
-import { play } from "../../client/etcd/runbooks/play.js";
-import { startDnsServer } from "../../support/dns-server.js";
-import type { Host } from "../../support/host.js";
-import { networkTest } from "../../support/own-network.js";
-import { spawnProgram } from "../../support/processes.js";
-import { Running } from "../../support/running.js";
-import { useDefaultTimeouts } from "../../support/timeouts.js";
+import { connect } from "../../../src/client/index.ts";
+import { play } from "../../client/etcd/runbooks/play.ts";
+import { startDnsServer } from "../../support/dns-server.ts";
+import type { Host } from "../../support/host.ts";
+import { networkTest } from "../../support/own-network.ts";
+import { spawnProgram } from "../../support/processes.ts";
+import { Running } from "../../support/running.ts";
+import { useDefaultTimeouts } from "../../support/timeouts.ts";
 
 useDefaultTimeouts();
 

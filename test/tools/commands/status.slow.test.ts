@@ -5,10 +5,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { withCluster } from "../../support/cluster.js";
-import { ROOT, SECRET, synod } from "../../support/processes.js";
-import { PATIENCE_MS, until } from "../../support/wait.js";
-import { checkLooks, LACKS_BROWSER, tokenOf, withBrowser } from "../console/browser.js";
+import { withCluster } from "../../support/cluster.ts";
+import { ROOT, SECRET, synod } from "../../support/processes.ts";
+import { PATIENCE_MS, until } from "../../support/wait.ts";
+import { checkLooks, LACKS_BROWSER, tokenOf, withBrowser } from "../console/browser.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-status-"));
 after(() => rmSync(folder, { recursive: true }));

@@ -4,8 +4,8 @@
  */
 import { deepEqual, match } from "node:assert/strict";
 import { test } from "node:test";
-import { withCluster } from "../../support/cluster.js";
-import { synod } from "../../support/processes.js";
+import { withCluster } from "../../support/cluster.ts";
+import { synod } from "../../support/processes.ts";
 
 type Step = readonly [args: readonly string[], stdout: string, input?: string | Uint8Array];
 

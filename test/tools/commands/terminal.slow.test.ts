@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { User } from "./user.js";
+import { User } from "./user.ts";
 
 const lacks = (program: string): string | false => spawnSync(program, ["--version"]).status !== 0 && `${program} is not installed`;
 const skip = lacks("script");

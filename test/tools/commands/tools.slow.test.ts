@@ -5,8 +5,8 @@ import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
-import { bytes } from "../../../src/client/index.js";
-import { User } from "./user.js";
+import { bytes } from "../../../src/client/index.ts";
+import { User } from "./user.ts";
 
 const user = await User.create();
 const { db } = user;

@@ -3,10 +3,10 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
-import { askHttp } from "../../support/http-ask.js";
-import { spawnSynod, synod } from "../../support/processes.js";
-import { CHEAP_LOGINS, ROOT_PASSWORD, type Servers, testOnBoth, withServers } from "../../support/stores.js";
-import { pause, within } from "../../support/wait.js";
+import { askHttp } from "../../support/http-ask.ts";
+import { spawnSynod, synod } from "../../support/processes.ts";
+import { CHEAP_LOGINS, ROOT_PASSWORD, type Servers, testOnBoth, withServers } from "../../support/stores.ts";
+import { pause, within } from "../../support/wait.ts";
 
 type Row = Readonly<Record<string, string | number | null>>;
 type Sample = {

@@ -7,17 +7,17 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Admin, type StatusResponse } from "../../../src/api/gen/admin_pb.js";
-import { KV } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { type ProgressResponse, Trial } from "../../../src/api/gen/trial_pb.js";
-import { MICROS_A_MILLI } from "../../../src/base/time.js";
-import { utf8Encode } from "../../../src/base/utf8.js";
-import { SLOW_DISK_MS } from "../../../src/tools/up/faults.js";
-import { processToken } from "../../../src/tools/up/processes.js";
-import { KEY_PREFIX } from "../../../src/tools/up/trial/writer.js";
-import { synod } from "../../support/processes.js";
-import { Up } from "../../support/up.js";
-import { until } from "../../support/wait.js";
+import { Admin, type StatusResponse } from "../../../src/api/gen/admin_pb.ts";
+import { KV } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { type ProgressResponse, Trial } from "../../../src/api/gen/trial_pb.ts";
+import { MICROS_A_MILLI } from "../../../src/base/time.ts";
+import { utf8Encode } from "../../../src/base/utf8.ts";
+import { SLOW_DISK_MS } from "../../../src/tools/up/faults.ts";
+import { processToken } from "../../../src/tools/up/processes.ts";
+import { KEY_PREFIX } from "../../../src/tools/up/trial/writer.ts";
+import { synod } from "../../support/processes.ts";
+import { Up } from "../../support/up.ts";
+import { until } from "../../support/wait.ts";
 
 /** Asks until `isSo`; the client writes meanwhile, since somebody asks. */
 async function progress(up: Up, what: string, isSo: (now: ProgressResponse) => boolean): Promise<ProgressResponse> {

@@ -8,8 +8,8 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ending, freePorts, ROOT, SECRET, startProgram } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
+import { ending, freePorts, ROOT, SECRET, startProgram } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
 
 const hasScript = spawnSync("script", ["--version"], { encoding: "utf8" }).stdout?.includes("util-linux") === true;
 

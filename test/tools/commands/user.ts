@@ -2,10 +2,10 @@
 import { equal } from "node:assert/strict";
 import { delimiter, dirname } from "node:path";
 import { after } from "node:test";
-import { type Client, connect } from "../../../src/client/index.js";
-import { Cluster } from "../../support/cluster.js";
-import { type RunOptions, type RunResult, runProgram, SYNODCTL, spawnProgram } from "../../support/processes.js";
-import { Running } from "../../support/running.js";
+import { type Client, connect } from "../../../src/client/index.ts";
+import { Cluster } from "../../support/cluster.ts";
+import { type RunOptions, type RunResult, runProgram, SYNODCTL, spawnProgram } from "../../support/processes.ts";
+import { Running } from "../../support/running.ts";
 
 /** Words in a list, or in one text with spaces between them. */
 type Words = string | readonly string[];

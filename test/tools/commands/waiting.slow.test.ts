@@ -3,11 +3,11 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { connect } from "../../../src/client/index.js";
-import { play } from "../../client/etcd/runbooks/play.js";
-import type { Host } from "../../support/host.js";
-import { spawnProgram } from "../../support/processes.js";
-import { Running } from "../../support/running.js";
+import { connect } from "../../../src/client/index.ts";
+import { play } from "../../client/etcd/runbooks/play.ts";
+import type { Host } from "../../support/host.ts";
+import { spawnProgram } from "../../support/processes.ts";
+import { Running } from "../../support/running.ts";
 
 const skip = spawnSync("script", ["--version"]).status !== 0 && "script is not installed";
 const ALONE = "--initial-cluster n0=http://127.0.0.1:$P0";

@@ -4,11 +4,11 @@
  */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { KV } from "../../../src/api/gen/etcd/rpc_pb.js";
-import { ApiClient } from "../../support/api-client.js";
-import { withCluster } from "../../support/cluster.js";
-import { ending, spawnSynod, synod } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
+import { KV } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { ApiClient } from "../../support/api-client.ts";
+import { withCluster } from "../../support/cluster.ts";
+import { ending, spawnSynod, synod } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
 
 const ROUNDS = 2;
 const PUTS = 10;

@@ -4,11 +4,11 @@ import { doesNotMatch, equal, match } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { lockDirectory } from "../../../src/main/adapters/node-directory-lock.js";
-import { ending, SECRET, spawnSynod, synod } from "../../support/processes.js";
-import { PATIENCE_MS } from "../../support/wait.js";
-import { LACKS_BROWSER, withConsole, withPages } from "./browser.js";
-import { goTo, rowOf, verdictAfter } from "./member-rows.js";
+import { lockDirectory } from "../../../src/main/adapters/node-directory-lock.ts";
+import { ending, SECRET, spawnSynod, synod } from "../../support/processes.ts";
+import { PATIENCE_MS } from "../../support/wait.ts";
+import { LACKS_BROWSER, withConsole, withPages } from "./browser.ts";
+import { goTo, rowOf, verdictAfter } from "./member-rows.ts";
 
 /** A paused server is waited for this long. */
 const SOON = ["--dial-timeout", "5s"];

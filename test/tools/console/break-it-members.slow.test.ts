@@ -4,13 +4,13 @@ import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { Locator, Page } from "playwright-core";
-import { Admin } from "../../../src/api/gen/admin_pb.js";
-import { Trial } from "../../../src/api/gen/trial_pb.js";
-import { ending, freePorts, startSynod, synod } from "../../support/processes.js";
-import { serverTimeouts } from "../../support/timeouts.js";
-import { Up } from "../../support/up.js";
-import { PATIENCE_MS, until } from "../../support/wait.js";
-import { checkLooks, LACKS_BROWSER, withPages } from "./browser.js";
+import { Admin } from "../../../src/api/gen/admin_pb.ts";
+import { Trial } from "../../../src/api/gen/trial_pb.ts";
+import { ending, freePorts, startSynod, synod } from "../../support/processes.ts";
+import { serverTimeouts } from "../../support/timeouts.ts";
+import { Up } from "../../support/up.ts";
+import { PATIENCE_MS, until } from "../../support/wait.ts";
+import { checkLooks, LACKS_BROWSER, withPages } from "./browser.ts";
 
 type Visit = Parameters<Parameters<typeof withPages>[0]>[0];
 

@@ -3,9 +3,9 @@
 import { equal, match } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { Up } from "../../support/up.js";
-import { until } from "../../support/wait.js";
-import { checkLooks, LACKS_BROWSER, withBrowser, withConsole } from "./browser.js";
+import { Up } from "../../support/up.ts";
+import { until } from "../../support/wait.ts";
+import { checkLooks, LACKS_BROWSER, withBrowser, withConsole } from "./browser.ts";
 
 test("people try to make the cluster lose a write", { skip: LACKS_BROWSER }, async (t) => {
   const up = await Up.start(5);

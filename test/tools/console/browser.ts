@@ -7,10 +7,10 @@ import { existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { getuid } from "node:process";
 import { type Browser, chromium, type Locator, type Page } from "playwright-core";
-import { secretOf } from "../../../src/grpc/tls/secret.js";
-import { makeToken, TOKEN_MS } from "../../../src/main/http/token.js";
-import { type Cluster, type ClusterOptions, withCluster } from "../../support/cluster.js";
-import { SECRET } from "../../support/processes.js";
+import { secretOf } from "../../../src/grpc/tls/secret.ts";
+import { makeToken, TOKEN_MS } from "../../../src/main/http/token.ts";
+import { type Cluster, type ClusterOptions, withCluster } from "../../support/cluster.ts";
+import { SECRET } from "../../support/processes.ts";
 
 const CHROMIUM = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"].find(existsSync);
 

@@ -10,10 +10,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { type BrowserContext, chromium, type Page } from "playwright-core";
-import { ROOT, synod } from "../../support/processes.js";
-import { type Servers, withServers } from "../../support/stores.js";
-import { PATIENCE_MS, until } from "../../support/wait.js";
-import { LACKS_BROWSER, LAUNCH, typeInto } from "./browser.js";
+import { ROOT, synod } from "../../support/processes.ts";
+import { type Servers, withServers } from "../../support/stores.ts";
+import { PATIENCE_MS, until } from "../../support/wait.ts";
+import { LACKS_BROWSER, LAUNCH, typeInto } from "./browser.ts";
 
 const LACKS_TOOLS =
   ["certutil", "pk12util", "openssl"].some((program) => spawnSync(program, ["-help"]).error !== undefined) &&

@@ -2,9 +2,9 @@
 /** The Clients view in a real browser: the callers, a lock with one waiter, and a watch whose client does not read. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { askHttp, openHttp } from "../../support/http-ask.js";
-import { PATIENCE_MS, until } from "../../support/wait.js";
-import { checkLooks, LACKS_BROWSER, withConsole } from "./browser.js";
+import { askHttp, openHttp } from "../../support/http-ask.ts";
+import { PATIENCE_MS, until } from "../../support/wait.ts";
+import { checkLooks, LACKS_BROWSER, withConsole } from "./browser.ts";
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 /** Larger than what sockets hold after a few of them. */

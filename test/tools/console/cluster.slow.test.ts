@@ -3,10 +3,10 @@
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
-import { present } from "../../../src/base/assert.js";
-import { WATCHED_MICROS } from "../../../src/core/server/recording/recorder.js";
-import { PATIENCE_MS, pause, until } from "../../support/wait.js";
-import { checkLooks, LACKS_BROWSER, withConsole } from "./browser.js";
+import { present } from "../../../src/base/assert.ts";
+import { WATCHED_MICROS } from "../../../src/core/server/recording/recorder.ts";
+import { PATIENCE_MS, pause, until } from "../../support/wait.ts";
+import { checkLooks, LACKS_BROWSER, withConsole } from "./browser.ts";
 
 const SIZE = 5;
 /** All but Break it. */

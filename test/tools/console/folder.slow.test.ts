@@ -3,9 +3,9 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import type { Page, Route } from "playwright-core";
-import { until } from "../../support/wait.js";
-import { checkLooks, LACKS_BROWSER } from "./browser.js";
-import { becomes, button, focusOf, type Other, type Scene, withScenes } from "./keys-page.js";
+import { until } from "../../support/wait.ts";
+import { checkLooks, LACKS_BROWSER } from "./browser.ts";
+import { becomes, button, focusOf, type Other, type Scene, withScenes } from "./keys-page.ts";
 
 const TXN = "**/v3/kv/txn";
 /** The page has this many transactions of 128 keys under way. */

@@ -3,11 +3,11 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { Locator, Page } from "playwright-core";
-import { present } from "../../../src/base/assert.js";
-import type { Cluster } from "../../support/cluster.js";
-import { TrustedChannel } from "../../support/grpc-call.js";
-import { PATIENCE_MS, until } from "../../support/wait.js";
-import { checkLooks, LACKS_BROWSER, tokenOf, withConsole } from "./browser.js";
+import { present } from "../../../src/base/assert.ts";
+import type { Cluster } from "../../support/cluster.ts";
+import { TrustedChannel } from "../../support/grpc-call.ts";
+import { PATIENCE_MS, until } from "../../support/wait.ts";
+import { checkLooks, LACKS_BROWSER, tokenOf, withConsole } from "./browser.ts";
 
 const PHONE = { width: 320, height: 640 };
 const STEPS_MAX = 12;

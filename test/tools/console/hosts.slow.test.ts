@@ -5,12 +5,12 @@
  */
 import { doesNotMatch, equal, match } from "node:assert/strict";
 import type { Page } from "playwright-core";
-import type { Cluster } from "../../support/cluster.js";
-import { CutNetwork } from "../../support/cut-network.js";
-import { networkTest } from "../../support/own-network.js";
-import { PATIENCE_MS } from "../../support/wait.js";
-import { LACKS_BROWSER, tokenOf, withConsole } from "./browser.js";
-import { goTo, handOverTo, rowOf, verdictAfter } from "./member-rows.js";
+import type { Cluster } from "../../support/cluster.ts";
+import { CutNetwork } from "../../support/cut-network.ts";
+import { networkTest } from "../../support/own-network.ts";
+import { PATIENCE_MS } from "../../support/wait.ts";
+import { LACKS_BROWSER, tokenOf, withConsole } from "./browser.ts";
+import { goTo, handOverTo, rowOf, verdictAfter } from "./member-rows.ts";
 
 const HOSTS = 5;
 const LIMITS = { timeout: 300_000, skip: LACKS_BROWSER };

@@ -3,9 +3,9 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { TLS } from "../../client/proxies/proxy.js";
-import { withServers } from "../../support/stores.js";
-import { LACKS_BROWSER, tokenOf, withPages } from "./browser.js";
+import { TLS } from "../../client/proxies/proxy.ts";
+import { withServers } from "../../support/stores.ts";
+import { LACKS_BROWSER, tokenOf, withPages } from "./browser.ts";
 
 test("the console reads, watches and writes over HTTP/2, and a page cannot write by gRPC", { skip: LACKS_BROWSER }, async () => {
   const options = { size: 3, ca: readFileSync(TLS.ca, "utf8"), settings: { cert: TLS.cert, key: TLS.key, plain_text: "true" } };

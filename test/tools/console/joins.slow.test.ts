@@ -1,9 +1,9 @@
 /** A page that stays open while a server joins, and while its own server is removed. */
 import { doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { PATIENCE_MS } from "../../support/wait.js";
-import { LACKS_BROWSER, tokenOf, withConsole } from "./browser.js";
-import { goTo, handOverTo, rowOf, verdictAfter } from "./member-rows.js";
+import { PATIENCE_MS } from "../../support/wait.ts";
+import { LACKS_BROWSER, tokenOf, withConsole } from "./browser.ts";
+import { goTo, handOverTo, rowOf, verdictAfter } from "./member-rows.ts";
 
 test("the page follows the members", { skip: LACKS_BROWSER }, async (t) => {
   await withConsole({ size: 4, founders: 3 }, async ({ cluster, open }) => {

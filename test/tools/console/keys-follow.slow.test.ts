@@ -1,9 +1,9 @@
 /** The tree, a search and a key's history follow the store in a real browser, whoever changes it, or they say that they are old. */
 import { deepEqual, doesNotMatch, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { checkLooks, LACKS_BROWSER, typeInto } from "./browser.js";
-import { becomes, button, labelsOf, type Other, rowOf, valueBox, withScenes } from "./keys-page.js";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { checkLooks, LACKS_BROWSER, typeInto } from "./browser.ts";
+import { becomes, button, labelsOf, type Other, rowOf, valueBox, withScenes } from "./keys-page.ts";
 
 test("the first use of Keys", { skip: LACKS_BROWSER }, (t) =>
   withScenes(t, 1, async (scene) => {

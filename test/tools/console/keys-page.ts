@@ -3,9 +3,9 @@ import { deepEqual } from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import type { Locator, Page } from "playwright-core";
-import { CHEAP_LOGINS, type Servers, withServers } from "../../support/stores.js";
-import { eachOf, until } from "../../support/wait.js";
-import { type Look, tokenOf, withBrowser } from "./browser.js";
+import { CHEAP_LOGINS, type Servers, withServers } from "../../support/stores.ts";
+import { eachOf, until } from "../../support/wait.ts";
+import { type Look, tokenOf, withBrowser } from "./browser.ts";
 
 /** The page polls every second. The rest is for a busy machine. */
 const FOLLOWS_MS = 20_000;

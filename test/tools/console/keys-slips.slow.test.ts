@@ -3,9 +3,9 @@
 import { deepEqual, doesNotMatch, equal, match, notEqual } from "node:assert/strict";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
-import type { Servers } from "../../support/stores.js";
-import { LACKS_BROWSER, typeInto } from "./browser.js";
-import { becomes, button, focusOf, logIn, type Other, rowOf, valueBox, withScenes } from "./keys-page.js";
+import type { Servers } from "../../support/stores.ts";
+import { LACKS_BROWSER, typeInto } from "./browser.ts";
+import { becomes, button, focusOf, logIn, type Other, rowOf, valueBox, withScenes } from "./keys-page.ts";
 
 const withKey = (value: string) => ({ before: (other: Other) => other.put("k", value), view: "keys=k" });
 const paneText = async (page: Page): Promise<string> => (await page.locator(".pane").textContent()) ?? "";

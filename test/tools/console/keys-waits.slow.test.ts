@@ -3,8 +3,8 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
-import { LACKS_BROWSER, typeInto } from "./browser.js";
-import { becomes, button, focusOf, type Other, rowOf, valueBox, withScenes } from "./keys-page.js";
+import { LACKS_BROWSER, typeInto } from "./browser.ts";
+import { becomes, button, focusOf, type Other, rowOf, valueBox, withScenes } from "./keys-page.ts";
 
 const withKey = { before: (other: Other) => other.put("k", "1"), view: "keys=k" };
 const numbered = (count: number) => Array.from({ length: count }, (_, index) => `n${String(index).padStart(4, "0")}`);

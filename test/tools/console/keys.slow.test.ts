@@ -6,10 +6,10 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { Locator, Page } from "playwright-core";
-import type { Cluster } from "../../support/cluster.js";
-import { askHttp } from "../../support/http-ask.js";
-import { until } from "../../support/wait.js";
-import { checkLooks, LACKS_BROWSER, type Look, tokenOf, withConsole } from "./browser.js";
+import type { Cluster } from "../../support/cluster.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import { until } from "../../support/wait.ts";
+import { checkLooks, LACKS_BROWSER, type Look, tokenOf, withConsole } from "./browser.ts";
 
 const MANY = 100_000;
 /** As many as etcd's transactions may have. */

@@ -2,10 +2,10 @@
 /** The links that commands print, after the first server of `synod up` was removed. */
 import { equal, notEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { synod } from "../../support/processes.js";
-import { Up } from "../../support/up.js";
-import { until } from "../../support/wait.js";
-import { LACKS_BROWSER, withPages } from "./browser.js";
+import { synod } from "../../support/processes.ts";
+import { Up } from "../../support/up.ts";
+import { until } from "../../support/wait.ts";
+import { LACKS_BROWSER, withPages } from "./browser.ts";
 
 const LINK = /http:\S+#token=\S+/;
 

@@ -1,6 +1,6 @@
 /** What the tests of joins, removals and advice read on the page. */
 import type { Locator, Page } from "playwright-core";
-import type { ServerProcess } from "../../support/server-process.js";
+import type { ServerProcess } from "../../support/server-process.ts";
 
 /** The row of `server`, in Members or in Cluster. */
 export function rowOf(page: Page, { clientAddress }: Pick<ServerProcess, "clientAddress">): Locator {

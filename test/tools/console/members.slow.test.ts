@@ -3,9 +3,9 @@
 import { equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
-import { PATIENCE_MS } from "../../support/wait.js";
-import { checkLooks, LACKS_BROWSER, tokenOf, withConsole } from "./browser.js";
-import { handOverTo } from "./member-rows.js";
+import { PATIENCE_MS } from "../../support/wait.ts";
+import { checkLooks, LACKS_BROWSER, tokenOf, withConsole } from "./browser.ts";
+import { handOverTo } from "./member-rows.ts";
 
 const rowOf = (page: Page, text: string) => page.getByRole("row").filter({ hasText: text });
 

@@ -4,10 +4,10 @@ import { deepEqual, equal } from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { test } from "node:test";
 import type { Locator, Page } from "playwright-core";
-import { CHEAP_LOGINS, withServers } from "../../support/stores.js";
-import { PATIENCE_MS } from "../../support/wait.js";
-import { LACKS_BROWSER, tokenOf, typeInto, withConsole, withPages } from "./browser.js";
-import { goTo, rowOf } from "./member-rows.js";
+import { CHEAP_LOGINS, withServers } from "../../support/stores.ts";
+import { PATIENCE_MS } from "../../support/wait.ts";
+import { LACKS_BROWSER, tokenOf, typeInto, withConsole, withPages } from "./browser.ts";
+import { goTo, rowOf } from "./member-rows.ts";
 
 const button = (page: Page, name: string): Locator => page.getByRole("button", { name, exact: true });
 const valueBox = (page: Page): Locator => page.getByRole("textbox", { name: "Value" });

@@ -6,13 +6,13 @@
 import { deepEqual, doesNotMatch, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { Locator, Page } from "playwright-core";
-import { membersOf } from "../../../src/api/operator/members.js";
-import { nextChance, nextInt, seedPrng } from "../../../src/base/prng.js";
-import { SEED } from "../../../src/base/testing/run-settings.js";
-import type { Client } from "../../../src/client/index.js";
-import type { Cluster } from "../../support/cluster.js";
-import { until } from "../../support/wait.js";
-import { LACKS_BROWSER, tokenOf, typeInto, withConsole } from "./browser.js";
+import { membersOf } from "../../../src/api/operator/members.ts";
+import { nextChance, nextInt, seedPrng } from "../../../src/base/prng.ts";
+import { SEED } from "../../../src/base/testing/run-settings.ts";
+import type { Client } from "../../../src/client/index.ts";
+import type { Cluster } from "../../support/cluster.ts";
+import { until } from "../../support/wait.ts";
+import { LACKS_BROWSER, tokenOf, typeInto, withConsole } from "./browser.ts";
 
 const STEPS = 250;
 const FOUNDERS = 3;

@@ -8,11 +8,11 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import type { Page } from "playwright-core";
-import { PageFile } from "../../../sim/cli/page-file.js";
-import { Recorder } from "../../../sim/narrate/recorder.js";
-import { ROOT } from "../../support/processes.js";
-import { PATIENCE_MS } from "../../support/wait.js";
-import { checkLooks, LACKS_BROWSER, type Look, withPages } from "./browser.js";
+import { PageFile } from "../../../sim/cli/page-file.ts";
+import { Recorder } from "../../../sim/narrate/recorder.ts";
+import { ROOT } from "../../support/processes.ts";
+import { PATIENCE_MS } from "../../support/wait.ts";
+import { checkLooks, LACKS_BROWSER, type Look, withPages } from "./browser.ts";
 
 const PHONE = 360;
 

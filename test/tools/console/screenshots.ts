@@ -8,10 +8,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import type { Locator, Page } from "playwright-core";
-import { present } from "../../../src/base/assert.js";
-import { ROOT } from "../../support/processes.js";
-import { PATIENCE_MS, pause } from "../../support/wait.js";
-import { withConsole, withPages } from "./browser.js";
+import { present } from "../../../src/base/assert.ts";
+import { ROOT } from "../../support/processes.ts";
+import { PATIENCE_MS, pause } from "../../support/wait.ts";
+import { withConsole, withPages } from "./browser.ts";
 
 const IMAGES = fileURLToPath(new URL("../../../../docs/images", import.meta.url));
 /** Sharp on screens of today, and still small. */

@@ -3,10 +3,10 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
-import { openHttp } from "../../support/http-ask.js";
-import { CHEAP_LOGINS, withServers } from "../../support/stores.js";
-import { eachOf, PATIENCE_MS, until } from "../../support/wait.js";
-import { checkLooks, LACKS_BROWSER, tokenOf, typeInto, withBrowser } from "./browser.js";
+import { openHttp } from "../../support/http-ask.ts";
+import { CHEAP_LOGINS, withServers } from "../../support/stores.ts";
+import { eachOf, PATIENCE_MS, until } from "../../support/wait.ts";
+import { checkLooks, LACKS_BROWSER, tokenOf, typeInto, withBrowser } from "./browser.ts";
 
 const OLDER_LEASES = 1100;
 const LONG_NAME = `a${"ж".repeat(300)}`;

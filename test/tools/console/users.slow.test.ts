@@ -3,9 +3,9 @@
 import { deepEqual, doesNotMatch, equal } from "node:assert/strict";
 import { test } from "node:test";
 import type { Locator, Page } from "playwright-core";
-import { CHEAP_LOGINS, ROOT_PASSWORD, withServers } from "../../support/stores.js";
-import { PATIENCE_MS } from "../../support/wait.js";
-import { checkLooks, LACKS_BROWSER, tokenOf, withBrowser } from "./browser.js";
+import { CHEAP_LOGINS, ROOT_PASSWORD, withServers } from "../../support/stores.ts";
+import { PATIENCE_MS } from "../../support/wait.ts";
+import { checkLooks, LACKS_BROWSER, tokenOf, withBrowser } from "./browser.ts";
 
 const MARKUP = "<img src=x onerror=alert(1)>\u202e";
 const MARKUP_SHOWN = "<img src=x onerror=alert(1)>\\u202e";

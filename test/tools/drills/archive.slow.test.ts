@@ -7,15 +7,15 @@
 import { deepEqual, equal, match, notEqual, ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { appendFileSync, readFileSync } from "node:fs";
-import { connect } from "../../../src/client/index.js";
-import { DEPLOY } from "../../release/deploy/tools.js";
-import { Garage, LACKS_GARAGE } from "../../support/garage.js";
-import { networkTest } from "../../support/own-network.js";
-import type { Running } from "../../support/running.js";
-import { eachOf, Hopeless, PATIENCE_MS, pause, until } from "../../support/wait.js";
-import { filled, Manual } from "./pages.js";
-import { ADA_LOGIN, type Contents, copy, ROOT_LOGIN, SECRET_FILE, Site } from "./site.js";
-import { Unit } from "./unit.js";
+import { connect } from "../../../src/client/index.ts";
+import { DEPLOY } from "../../release/deploy/tools.ts";
+import { Garage, LACKS_GARAGE } from "../../support/garage.ts";
+import { networkTest } from "../../support/own-network.ts";
+import type { Running } from "../../support/running.ts";
+import { eachOf, Hopeless, PATIENCE_MS, pause, until } from "../../support/wait.ts";
+import { filled, Manual } from "./pages.ts";
+import { ADA_LOGIN, type Contents, copy, ROOT_LOGIN, SECRET_FILE, Site } from "./site.ts";
+import { Unit } from "./unit.ts";
 
 const LACKS_AGE = spawnSync("age-keygen", ["--version"]).status !== 0 && "age-keygen is not installed (Debian: age)";
 const DRILL_MS = 600_000;

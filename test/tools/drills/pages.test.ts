@@ -1,7 +1,7 @@
 /** A page must not gain a block of commands that nobody has run. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { blocksOf, blockWith, DRILLED, EXCUSED } from "./pages.js";
+import { blocksOf, blockWith, DRILLED, EXCUSED } from "./pages.ts";
 
 for (const page of ["archive", "recovery", "deploy"] as const) {
   test(`a drill runs each block of ${page}, or has an excuse`, () => {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "../../support/processes.js";
+import { ROOT } from "../../support/processes.ts";
 
 /** The pages that each drill follows. */
 const PAGES = {

@@ -5,12 +5,12 @@
  */
 import { doesNotMatch, match } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import type { Host } from "../../support/host.js";
-import { networkTest } from "../../support/own-network.js";
-import { until } from "../../support/wait.js";
-import { filled, Manual, transcriptOf } from "./pages.js";
-import { loseFirstSite } from "./second-site.js";
-import { type Contents, copy, ROOT_LOGIN, Site } from "./site.js";
+import type { Host } from "../../support/host.ts";
+import { networkTest } from "../../support/own-network.ts";
+import { until } from "../../support/wait.ts";
+import { filled, Manual, transcriptOf } from "./pages.ts";
+import { loseFirstSite } from "./second-site.ts";
+import { type Contents, copy, ROOT_LOGIN, Site } from "./site.ts";
 
 const LACKS_ETCDCTL = spawnSync("etcdctl", ["version"]).status !== 0 && "etcdctl is not installed (Debian: etcd-client)";
 const DRILL_MS = 600_000;

@@ -1,8 +1,8 @@
 /** "A standby at a second site" of docs/operate/recovery.md. The operator's machine is that site. */
 import assert from "node:assert/strict";
-import { until } from "../../support/wait.js";
-import type { Manual } from "./pages.js";
-import type { Site } from "./site.js";
+import { until } from "../../support/wait.ts";
+import type { Manual } from "./pages.ts";
+import type { Site } from "./site.ts";
 
 /** The link between the sites breaks, the first takes one more write and dies, and later it returns although it should not. */
 export async function loseFirstSite(site: Site, manual: Manual<"recovery">): Promise<void> {

@@ -4,11 +4,11 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
-import { CutNetwork } from "../../support/cut-network.js";
-import { Host, type Variables } from "../../support/host.js";
-import { SYNOD } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
-import { blockWith, localized } from "./pages.js";
+import { CutNetwork } from "../../support/cut-network.ts";
+import { Host, type Variables } from "../../support/host.ts";
+import { SYNOD } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
+import { blockWith, localized } from "./pages.ts";
 
 export const SECRET_FILE = ".synod_secret";
 export const ROOT_LOGIN = "root:pw-of-root";

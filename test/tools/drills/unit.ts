@@ -1,9 +1,9 @@
 /** Stands in for systemd, which a test cannot start: it runs the commands of an installed unit with the unit's variables, and no sandbox. */
 import { mkdirSync, readFileSync } from "node:fs";
-import type { Host } from "../../support/host.js";
-import type { RunResult } from "../../support/processes.js";
-import type { Running } from "../../support/running.js";
-import { localized } from "./pages.js";
+import type { Host } from "../../support/host.ts";
+import type { RunResult } from "../../support/processes.ts";
+import type { Running } from "../../support/running.ts";
+import { localized } from "./pages.ts";
 
 export class Unit {
   private readonly host: Host;

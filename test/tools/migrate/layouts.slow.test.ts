@@ -1,10 +1,10 @@
 // Only in a full run.
 /** Three members on hosts of their own move to Synod and back, in each layout of their disks, while a forgotten program writes. */
 import assert from "node:assert/strict";
-import { CutNetwork } from "../../support/cut-network.js";
-import { networkTest } from "../../support/own-network.js";
-import { runProgram } from "../../support/processes.js";
-import { commandOf, Site, skip } from "./site.js";
+import { CutNetwork } from "../../support/cut-network.ts";
+import { networkTest } from "../../support/own-network.ts";
+import { runProgram } from "../../support/processes.ts";
+import { commandOf, Site, skip } from "./site.ts";
 
 const LIMITS = { timeout: 600_000, skip };
 

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { test } from "node:test";
-import { ONLY_IN_FULL, sized } from "../../../src/base/testing/run-settings.js";
-import { LACKS_ETCD } from "../../support/etcd.js";
-import { ROOT } from "../../support/processes.js";
-import { commandOf, Site, skip, untyped } from "./site.js";
+import { ONLY_IN_FULL, sized } from "../../../src/base/testing/run-settings.ts";
+import { LACKS_ETCD } from "../../support/etcd.ts";
+import { ROOT } from "../../support/processes.ts";
+import { commandOf, Site, skip, untyped } from "./site.ts";
 
 const FILL = String.raw`etcdctl put city Rome; etcdctl put city Paris; printf '\377\000' | etcdctl put binary
   etcdctl put lock held --lease $(etcdctl lease grant 600 | cut -d ' ' -f 2)

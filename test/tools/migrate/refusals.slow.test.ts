@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { unpack } from "../../release/sample.js";
-import { freePorts } from "../../support/processes.js";
-import { RELEASES } from "../../support/release.js";
-import { KINDS } from "../../support/stores.js";
-import { until } from "../../support/wait.js";
-import { commandOf, type Machine, Site, skip, untyped } from "./site.js";
+import { unpack } from "../../release/sample.ts";
+import { freePorts } from "../../support/processes.ts";
+import { RELEASES } from "../../support/release.ts";
+import { KINDS } from "../../support/stores.ts";
+import { until } from "../../support/wait.ts";
+import { commandOf, type Machine, Site, skip, untyped } from "./site.ts";
 
 const [check, back] = [commandOf("check"), commandOf("check", "etcd")];
 const TRY_LOCK = `--import=${new URL("try-lock.js", import.meta.url)}`;

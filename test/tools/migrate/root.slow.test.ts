@@ -2,9 +2,9 @@
 /** `sudo synod migrate`, for a service that runs as another user. On real servers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ROOT } from "../../support/processes.js";
-import { until } from "../../support/wait.js";
-import { commandOf, skip as lacksEtcd, Site, untyped } from "./site.js";
+import { ROOT } from "../../support/processes.ts";
+import { until } from "../../support/wait.ts";
+import { commandOf, skip as lacksEtcd, Site, untyped } from "./site.ts";
 
 const skip = lacksEtcd || (process.getuid?.() !== 0 && "needs root");
 const AS_SERVICE = "setpriv --reuid 12345 --regid 54321 --clear-groups";

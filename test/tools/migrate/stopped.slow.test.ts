@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { readDirectory } from "../../../src/core/storage/directory/read-directory.js";
-import { NodeFileSystem } from "../../../src/main/adapters/node-file-system.js";
-import { durableDecided, highestHeld } from "../../../src/paxos/terms/record.js";
-import { until } from "../../support/wait.js";
-import { commandOf, type Machine, Site, skip, untyped } from "./site.js";
+import { readDirectory } from "../../../src/core/storage/directory/read-directory.ts";
+import { NodeFileSystem } from "../../../src/main/adapters/node-file-system.ts";
+import { durableDecided, highestHeld } from "../../../src/paxos/terms/record.ts";
+import { until } from "../../support/wait.ts";
+import { commandOf, type Machine, Site, skip, untyped } from "./site.ts";
 
 const back = (step: string, more = ""): string => commandOf(step, "etcd", more);
 

@@ -2,9 +2,9 @@
 /** What must stop a move, and what must not: late changes, wrong set-ups, and kills of the command itself. On real servers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KINDS } from "../../support/stores.js";
-import { until } from "../../support/wait.js";
-import { commandOf, type Machine, Site, skip } from "./site.js";
+import { KINDS } from "../../support/stores.ts";
+import { until } from "../../support/wait.ts";
+import { commandOf, type Machine, Site, skip } from "./site.ts";
 
 const KILLER = `--import=${new URL("kill-at.js", import.meta.url)}`;
 

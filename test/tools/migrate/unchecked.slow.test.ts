@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { buildOf } from "../../support/release.js";
-import { until } from "../../support/wait.js";
-import { commandOf, fingerprintIn, Site, skip, untyped } from "./site.js";
+import { buildOf } from "../../support/release.ts";
+import { until } from "../../support/wait.ts";
+import { commandOf, fingerprintIn, Site, skip, untyped } from "./site.ts";
 
 /** Release 0.8.0, whose exports depend on a server's past. */
 const EXPORTS_BY_ROW = "49cc86ab";

@@ -5,16 +5,16 @@ import { once } from "node:events";
 import { connect, createServer } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { describe, test } from "node:test";
-import { Caller } from "../../../src/client/calls/caller.js";
-import { Feed } from "../../../src/tools/mirror/feed.js";
-import { PACE } from "../../../src/tools/mirror/mirror.js";
-import { realPorts } from "../../../src/tools/mirror/ports.js";
-import { Side } from "../../../src/tools/mirror/side.js";
-import { newMirrorStatus } from "../../../src/tools/mirror/status.js";
-import { LACKS_ETCD } from "../../support/etcd.js";
-import { eachOf, until } from "../../support/wait.js";
-import { Run } from "./run.js";
-import { assertIdentical, DIRECTIONS, Store, withStores } from "./stores.js";
+import { Caller } from "../../../src/client/calls/caller.ts";
+import { Feed } from "../../../src/tools/mirror/feed.ts";
+import { PACE } from "../../../src/tools/mirror/mirror.ts";
+import { realPorts } from "../../../src/tools/mirror/ports.ts";
+import { Side } from "../../../src/tools/mirror/side.ts";
+import { newMirrorStatus } from "../../../src/tools/mirror/status.ts";
+import { LACKS_ETCD } from "../../support/etcd.ts";
+import { eachOf, until } from "../../support/wait.ts";
+import { Run } from "./run.ts";
+import { assertIdentical, DIRECTIONS, Store, withStores } from "./stores.ts";
 
 const MIB = 1024 * 1024;
 

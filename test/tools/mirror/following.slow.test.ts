@@ -2,14 +2,14 @@
 /** What an exact mirror carries over, in both directions between a real etcd and a real Synod. The cases of a direction share its stores. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { Caller } from "../../../src/client/calls/caller.js";
-import { etcdCluster } from "../../../src/tools/common/follow/etcd-cluster.js";
-import { type Change, ChangeBuilder } from "../../../src/tools/mirror/change.js";
-import { chainOf, TXN } from "../../../src/tools/mirror/requests.js";
-import { LACKS_ETCD } from "../../support/etcd.js";
-import { eachOf } from "../../support/wait.js";
-import { Run } from "./run.js";
-import { ALL, assertIdentical, DIRECTIONS, prefixOf, putOf, type Store, withStores } from "./stores.js";
+import { Caller } from "../../../src/client/calls/caller.ts";
+import { etcdCluster } from "../../../src/tools/common/follow/etcd-cluster.ts";
+import { type Change, ChangeBuilder } from "../../../src/tools/mirror/change.ts";
+import { chainOf, TXN } from "../../../src/tools/mirror/requests.ts";
+import { LACKS_ETCD } from "../../support/etcd.ts";
+import { eachOf } from "../../support/wait.ts";
+import { Run } from "./run.ts";
+import { ALL, assertIdentical, DIRECTIONS, prefixOf, putOf, type Store, withStores } from "./stores.ts";
 
 const numbers = (count: number): number[] => [...Array(count).keys()];
 

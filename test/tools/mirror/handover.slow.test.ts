@@ -8,15 +8,15 @@ import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { describe, test } from "node:test";
-import { splitAddress } from "../../../src/base/address.js";
-import { ApiClient } from "../../support/api-client.js";
-import { LACKS_ETCD } from "../../support/etcd.js";
-import { freePorts, SYNODCTL, spawnProgram } from "../../support/processes.js";
-import { Running } from "../../support/running.js";
-import { ROOT_PASSWORD } from "../../support/stores.js";
-import { until } from "../../support/wait.js";
-import { Run } from "./run.js";
-import { DIRECTIONS, Store, withStores } from "./stores.js";
+import { splitAddress } from "../../../src/base/address.ts";
+import { ApiClient } from "../../support/api-client.ts";
+import { LACKS_ETCD } from "../../support/etcd.ts";
+import { freePorts, SYNODCTL, spawnProgram } from "../../support/processes.ts";
+import { Running } from "../../support/running.ts";
+import { ROOT_PASSWORD } from "../../support/stores.ts";
+import { until } from "../../support/wait.ts";
+import { Run } from "./run.ts";
+import { DIRECTIONS, Store, withStores } from "./stores.ts";
 
 const [TO_SYNOD, TO_ETCD] = DIRECTIONS;
 

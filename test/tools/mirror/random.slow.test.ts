@@ -2,13 +2,13 @@
 /** Random requests go to a source of three members, while the mirror and the leaders of both stores are killed. */
 import { equal, match, ok } from "node:assert/strict";
 import { describe, test } from "node:test";
-import { nextInt, type Prng, seedPrng, splitPrng } from "../../../src/base/prng.js";
-import { SEED } from "../../../src/base/testing/run-settings.js";
-import { LACKS_ETCD } from "../../support/etcd.js";
-import { SYNODCTL, spawnProgram } from "../../support/processes.js";
-import { Running } from "../../support/running.js";
-import { pause, until } from "../../support/wait.js";
-import { assertIdentical, DIRECTIONS, prefixOf, putOf, type Store, withStores } from "./stores.js";
+import { nextInt, type Prng, seedPrng, splitPrng } from "../../../src/base/prng.ts";
+import { SEED } from "../../../src/base/testing/run-settings.ts";
+import { LACKS_ETCD } from "../../support/etcd.ts";
+import { SYNODCTL, spawnProgram } from "../../support/processes.ts";
+import { Running } from "../../support/running.ts";
+import { pause, until } from "../../support/wait.ts";
+import { assertIdentical, DIRECTIONS, prefixOf, putOf, type Store, withStores } from "./stores.ts";
 
 const RUNS_MAX = 3;
 const WRITERS = 3;

@@ -1,14 +1,14 @@
 /** An exact mirror inside the test's process, where its minutes and hours can be shortened. */
 import { match } from "node:assert/strict";
-import { Caller } from "../../../src/client/calls/caller.js";
-import { keepAlive } from "../../../src/client/waiting.js";
-import { mirrorExactly } from "../../../src/tools/mirror/exact.js";
-import { PACE } from "../../../src/tools/mirror/mirror.js";
-import { realPorts } from "../../../src/tools/mirror/ports.js";
-import { newMirrorStatus } from "../../../src/tools/mirror/status.js";
-import type { REMEDIES } from "../../../src/tools/mirror/stops.js";
-import { Hopeless, PATIENCE_MS, until, within } from "../../support/wait.js";
-import type { Store } from "./stores.js";
+import { Caller } from "../../../src/client/calls/caller.ts";
+import { keepAlive } from "../../../src/client/waiting.ts";
+import { mirrorExactly } from "../../../src/tools/mirror/exact.ts";
+import { PACE } from "../../../src/tools/mirror/mirror.ts";
+import { realPorts } from "../../../src/tools/mirror/ports.ts";
+import { newMirrorStatus } from "../../../src/tools/mirror/status.ts";
+import type { REMEDIES } from "../../../src/tools/mirror/stops.ts";
+import { Hopeless, PATIENCE_MS, until, within } from "../../support/wait.ts";
+import type { Store } from "./stores.ts";
 
 export class Run {
   readonly status = newMirrorStatus();

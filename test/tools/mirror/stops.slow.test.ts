@@ -3,16 +3,16 @@
 import { equal } from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { describe, test } from "node:test";
-import { fileOf } from "../../../src/core/etcd-file/testing/files.js";
-import { leaseId } from "../../../src/core/kv/model.js";
-import { Store as StateMachine } from "../../../src/core/kv/store.js";
-import { REMEDIES } from "../../../src/tools/mirror/stops.js";
-import { etcdWithAllChecks, isRecent, LACKS_ETCD } from "../../support/etcd.js";
-import { runProgram } from "../../support/processes.js";
-import type { Kind } from "../../support/stores.js";
-import { until } from "../../support/wait.js";
-import { Run } from "./run.js";
-import { ALL, assertIdentical, DIRECTIONS, prefixOf, putOf, RECENT_ETCD, Store, withStores } from "./stores.js";
+import { fileOf } from "../../../src/core/etcd-file/testing/files.ts";
+import { leaseId } from "../../../src/core/kv/model.ts";
+import { Store as StateMachine } from "../../../src/core/kv/store.ts";
+import { REMEDIES } from "../../../src/tools/mirror/stops.ts";
+import { etcdWithAllChecks, isRecent, LACKS_ETCD } from "../../support/etcd.ts";
+import { runProgram } from "../../support/processes.ts";
+import type { Kind } from "../../support/stores.ts";
+import { until } from "../../support/wait.ts";
+import { Run } from "./run.ts";
+import { ALL, assertIdentical, DIRECTIONS, prefixOf, putOf, RECENT_ETCD, Store, withStores } from "./stores.ts";
 
 const [TO_SYNOD, TO_ETCD] = DIRECTIONS;
 

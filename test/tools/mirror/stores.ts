@@ -1,9 +1,9 @@
 /** Two real clusters for a mirror, and a judge of whether they are identical. It uses none of the client's code to judge. */
 import { deepEqual, ok } from "node:assert/strict";
-import { FENCE_ID } from "../../../src/base/fence.js";
-import { ApiClient } from "../../support/api-client.js";
-import { etcdWithAllChecks } from "../../support/etcd.js";
-import { type Kind, Servers, type StoreOptions } from "../../support/stores.js";
+import { FENCE_ID } from "../../../src/base/fence.ts";
+import { ApiClient } from "../../support/api-client.ts";
+import { etcdWithAllChecks } from "../../support/etcd.ts";
+import { type Kind, Servers, type StoreOptions } from "../../support/stores.ts";
 
 export const RECENT_ETCD = etcdWithAllChecks()?.program;
 export const ETCD = RECENT_ETCD ?? "etcd";

@@ -6,9 +6,9 @@ import assert from "node:assert/strict";
 import type { ChildProcess } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { CutNetwork } from "../../support/cut-network.js";
-import { ending, runProgram, startLogged } from "../../support/processes.js";
-import { Hopeless, until } from "../../support/wait.js";
+import type { CutNetwork } from "../../support/cut-network.ts";
+import { ending, runProgram, startLogged } from "../../support/processes.ts";
+import { Hopeless, until } from "../../support/wait.ts";
 
 export const NODES = [0, 1, 2] as const;
 /** What kubeadm renews when it upgrades the store. */

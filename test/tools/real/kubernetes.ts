@@ -3,11 +3,11 @@
  * than it has checked.
  */
 import assert from "node:assert/strict";
-import { ApiServer } from "../../support/api-server.js";
-import { freePorts } from "../../support/processes.js";
-import { eachOf, until } from "../../support/wait.js";
-import { runScenario, type Stage, versionOf } from "./scenario.js";
-import { eventually, type Store } from "./store.js";
+import { ApiServer } from "../../support/api-server.ts";
+import { freePorts } from "../../support/processes.ts";
+import { eachOf, until } from "../../support/wait.ts";
+import { runScenario, type Stage, versionOf } from "./scenario.ts";
+import { eventually, type Store } from "./store.ts";
 
 /** ConfigMaps go through the API server's cache. It is off for Secrets, so that their lists and watches reach the store. */
 const KINDS = ["configmaps", "secrets"] as const;

@@ -1,11 +1,11 @@
 /** `npm run bench -- move`: how long writes pause when a mirror moves a busy cluster. A move that loses anything gives no figure. */
 import { loadavg } from "node:os";
 import { parseArgs } from "node:util";
-import { flagsOf, numberOf } from "../../support/flags.js";
-import { MACHINE_TEXT, tableOf, writeFigures } from "../../support/page.js";
-import { moveByMirror } from "./moves.js";
-import { runTrip, step } from "./trip.js";
-import { amidWrites, holdingLock, secondsText, seenText } from "./witnesses.js";
+import { flagsOf, numberOf } from "../../support/flags.ts";
+import { MACHINE_TEXT, tableOf, writeFigures } from "../../support/page.ts";
+import { moveByMirror } from "./moves.ts";
+import { runTrip, step } from "./trip.ts";
+import { amidWrites, holdingLock, secondsText, seenText } from "./witnesses.ts";
 
 const flag = { type: "boolean", default: false } as const;
 const options = {

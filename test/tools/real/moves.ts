@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ending, SYNOD, startLogged } from "../../support/processes.js";
-import { Hopeless, until, within } from "../../support/wait.js";
-import { NODES, type Programs, run } from "./control-plane.js";
-import { OPERATOR, type Trip } from "./trip.js";
+import { ending, SYNOD, startLogged } from "../../support/processes.ts";
+import { Hopeless, until, within } from "../../support/wait.ts";
+import { NODES, type Programs, run } from "./control-plane.ts";
+import { OPERATOR, type Trip } from "./trip.ts";
 
 /** The mirror's last two reports show a backlog below 100. */
 const IN_STEP = /(backlog \d\d?;.*\n(Following.*\n)?.*){2}$/;

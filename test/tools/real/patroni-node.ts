@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { type ChildProcess, execFileSync, spawnSync } from "node:child_process";
 import { chmodSync, chownSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { askHttp } from "../../support/http-ask.js";
-import { ending, runProgram, startLogged } from "../../support/processes.js";
-import { PASSWORD, POSTGRES_BIN } from "./postgres.js";
+import { askHttp } from "../../support/http-ask.ts";
+import { ending, runProgram, startLogged } from "../../support/processes.ts";
+import { PASSWORD, POSTGRES_BIN } from "./postgres.ts";
 
 const SCOPE = "demo";
 /** The key that names the primary. */

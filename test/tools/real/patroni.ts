@@ -4,12 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { freePorts } from "../../support/processes.js";
-import { pause, until } from "../../support/wait.js";
-import { LEADER_KEY, PatroniNode, STORE_USER, TTL_SECONDS } from "./patroni-node.js";
-import { POSTGRES_BIN, sql, Writer } from "./postgres.js";
-import { runScenario, type Stage, versionOf } from "./scenario.js";
-import { eventually, SERVERS, type Store } from "./store.js";
+import { freePorts } from "../../support/processes.ts";
+import { pause, until } from "../../support/wait.ts";
+import { LEADER_KEY, PatroniNode, STORE_USER, TTL_SECONDS } from "./patroni-node.ts";
+import { POSTGRES_BIN, sql, Writer } from "./postgres.ts";
+import { runScenario, type Stage, versionOf } from "./scenario.ts";
+import { eventually, SERVERS, type Store } from "./store.ts";
 
 type Site = { readonly store: Store; readonly nodes: readonly PatroniNode[]; readonly writer: Writer };
 type Roles = { readonly primary: PatroniNode; readonly standby: PatroniNode; readonly timeline: number | undefined };

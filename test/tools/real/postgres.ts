@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { runProgram } from "../../support/processes.js";
-import { pause, until } from "../../support/wait.js";
+import { runProgram } from "../../support/processes.ts";
+import { pause, until } from "../../support/wait.ts";
 
 const DEBIAN_VERSIONS = "/usr/lib/postgresql";
 const INSERT_PAUSE_MS = 100;

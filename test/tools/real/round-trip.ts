@@ -7,13 +7,13 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { parse } from "yaml";
-import { flagsOf } from "../../support/flags.js";
-import { ROOT } from "../../support/processes.js";
-import { eachOf, until } from "../../support/wait.js";
-import { NODES, type Programs } from "./control-plane.js";
-import { moveByMirror, moveInPlace } from "./moves.js";
-import { runTrip, step, type Trip } from "./trip.js";
-import { amidWrites, holdingLock, seenText } from "./witnesses.js";
+import { flagsOf } from "../../support/flags.ts";
+import { ROOT } from "../../support/processes.ts";
+import { eachOf, until } from "../../support/wait.ts";
+import { NODES, type Programs } from "./control-plane.ts";
+import { moveByMirror, moveInPlace } from "./moves.ts";
+import { runTrip, step, type Trip } from "./trip.ts";
+import { amidWrites, holdingLock, seenText } from "./witnesses.ts";
 
 const KINDS = ["configmaps", "secrets"] as const;
 /** Objects of each kind that are created on each store. */

@@ -1,7 +1,7 @@
 /** The three servers under a scenario, and the resources that they use. A scenario must never get a store that is tuned for it. */
-import { ROOT_PASSWORD, type Servers } from "../../support/stores.js";
-import { cpuMicros, diskBytes, residentBytes } from "../../support/usage.js";
-import { pause, until } from "../../support/wait.js";
+import { ROOT_PASSWORD, type Servers } from "../../support/stores.ts";
+import { cpuMicros, diskBytes, residentBytes } from "../../support/usage.ts";
+import { pause, until } from "../../support/wait.ts";
 
 const SAMPLE_EVERY_MS = 250;
 const ASK_PAUSE_MS = 250;

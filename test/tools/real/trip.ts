@@ -6,14 +6,14 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { ApiServer } from "../../support/api-server.js";
-import { CutNetwork, UNSHARE, whyNoNamespaces } from "../../support/cut-network.js";
-import { etcdToCompare } from "../../support/etcd.js";
-import { fail } from "../../support/flags.js";
-import { SYNOD } from "../../support/processes.js";
-import { Relay } from "../../support/relay.js";
-import { ControlPlane, NODES, type Programs } from "./control-plane.js";
-import { showLogs, versionOf } from "./scenario.js";
+import { ApiServer } from "../../support/api-server.ts";
+import { CutNetwork, UNSHARE, whyNoNamespaces } from "../../support/cut-network.ts";
+import { etcdToCompare } from "../../support/etcd.ts";
+import { fail } from "../../support/flags.ts";
+import { SYNOD } from "../../support/processes.ts";
+import { Relay } from "../../support/relay.ts";
+import { ControlPlane, NODES, type Programs } from "./control-plane.ts";
+import { showLogs, versionOf } from "./scenario.ts";
 
 /** Tells the run below `unshare` where etcd is. */
 const INSIDE = "ROUND_TRIP_ETCD";

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "../../../src/client/index.js";
-import { type ApiServer, WATCH_ENDED } from "../../support/api-server.js";
-import { ending, startLogged } from "../../support/processes.js";
-import { pause, until } from "../../support/wait.js";
-import { APP, switchUrls, type Trip } from "./trip.js";
+import { connect } from "../../../src/client/index.ts";
+import { type ApiServer, WATCH_ENDED } from "../../support/api-server.ts";
+import { ending, startLogged } from "../../support/processes.ts";
+import { pause, until } from "../../support/wait.ts";
+import { APP, switchUrls, type Trip } from "./trip.ts";
 
 const API_WRITES_A_SECOND = 20;
 const VALUE = "v".repeat(256);

@@ -3,10 +3,10 @@ import { equal } from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { temporaryFolder } from "../../../src/base/testing/temporary-folder.js";
-import type { TlsOptions } from "../../../src/client/index.js";
-import { synod } from "../../support/processes.js";
-import type { Settings } from "../../support/server-process.js";
+import { temporaryFolder } from "../../../src/base/testing/temporary-folder.ts";
+import type { TlsOptions } from "../../../src/client/index.ts";
+import { synod } from "../../support/processes.ts";
+import type { Settings } from "../../support/server-process.ts";
 
 export const CAS = ["ca.crt", "client-ca.crt"];
 export const OF_SERVER = ["server-localhost.crt", "server-localhost.key"] as const;

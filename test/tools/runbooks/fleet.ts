@@ -3,12 +3,12 @@ import { match, notEqual } from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import type { TestContext } from "node:test";
-import { COMMANDS } from "../../../src/tools/programs/shared-commands.js";
-import { ending, SYNOD_SCRIPT, SYNODCTL, spawnProgram } from "../../support/processes.js";
-import { Running } from "../../support/running.js";
-import { Hopeless, until, within } from "../../support/wait.js";
-import { LASTING, type Lasting, type News, type Started } from "./lasting.js";
-import type { Site } from "./site.js";
+import { COMMANDS } from "../../../src/tools/programs/shared-commands.ts";
+import { ending, SYNOD_SCRIPT, SYNODCTL, spawnProgram } from "../../support/processes.ts";
+import { Running } from "../../support/running.ts";
+import { Hopeless, until, within } from "../../support/wait.ts";
+import { LASTING, type Lasting, type News, type Started } from "./lasting.ts";
+import type { Site } from "./site.ts";
 
 /** A way to connect. */
 export type Way = {

@@ -1,11 +1,11 @@
 /** No command of either program can be left out of the runbooks' tests: it is among the lasting ones, or named here. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { type Command, commandsOf, type Group } from "../../../src/tools/common/frame/command.js";
-import { member } from "../../../src/tools/member/etcdctl-member.js";
-import { SYNOD } from "../../../src/tools/programs/program.js";
-import { COMMANDS } from "../../../src/tools/programs/shared-commands.js";
-import { LASTING } from "./lasting.js";
+import { type Command, commandsOf, type Group } from "../../../src/tools/common/frame/command.ts";
+import { member } from "../../../src/tools/member/etcdctl-member.ts";
+import { SYNOD } from "../../../src/tools/programs/program.ts";
+import { COMMANDS } from "../../../src/tools/programs/shared-commands.ts";
+import { LASTING } from "./lasting.ts";
 
 /** These end by themselves, but for `server`, on which the runbooks are followed. */
 const OTHERS = `

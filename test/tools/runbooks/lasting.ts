@@ -1,8 +1,8 @@
 /** The commands that stay connected until they are stopped: how to start each, and how to see that it still works. */
 import { join } from "node:path";
-import { freePorts } from "../../support/processes.js";
-import type { Running } from "../../support/running.js";
-import { type Site, TTL_SECONDS } from "./site.js";
+import { freePorts } from "../../support/processes.ts";
+import type { Running } from "../../support/running.ts";
+import { type Site, TTL_SECONDS } from "./site.ts";
 
 /** What one process of a command is given. */
 export type Place = {

@@ -3,12 +3,12 @@
 import { equal } from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { test } from "node:test";
-import type { Cluster } from "../../support/cluster.js";
-import { freePorts, runProgram, SYNOD_SCRIPT, SYNODCTL } from "../../support/processes.js";
-import { awaitProbe } from "../../support/runbook.js";
-import { until } from "../../support/wait.js";
-import { Fleet, type Outcome } from "./fleet.js";
-import { Site } from "./site.js";
+import type { Cluster } from "../../support/cluster.ts";
+import { freePorts, runProgram, SYNOD_SCRIPT, SYNODCTL } from "../../support/processes.ts";
+import { awaitProbe } from "../../support/runbook.ts";
+import { until } from "../../support/wait.ts";
+import { Fleet, type Outcome } from "./fleet.ts";
+import { Site } from "./site.ts";
 
 const NO_CONNECTION = /no connection to 127\.0\.0\.1:\d+/;
 

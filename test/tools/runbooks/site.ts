@@ -1,11 +1,11 @@
 /** The servers that the runbooks are followed on, and the operator's own way to them. */
 
-import { sized } from "../../../src/base/testing/run-settings.js";
-import { Caller } from "../../../src/client/calls/caller.js";
-import type { Client, ConnectOptions } from "../../../src/client/index.js";
-import { KV, Lease } from "../../../src/client/wire/etcd.js";
-import { Cluster, type ClusterOptions } from "../../support/cluster.js";
-import { PATIENCE_MS } from "../../support/wait.js";
+import { sized } from "../../../src/base/testing/run-settings.ts";
+import { Caller } from "../../../src/client/calls/caller.ts";
+import type { Client, ConnectOptions } from "../../../src/client/index.ts";
+import { KV, Lease } from "../../../src/client/wire/etcd.ts";
+import { Cluster, type ClusterOptions } from "../../support/cluster.ts";
+import { PATIENCE_MS } from "../../support/wait.ts";
 
 /** Of the commands' leases. Each check waits for a renewal, so a short run, in which no server restarts, has shorter ones. */
 export const TTL_SECONDS = sized({ short: 12, full: 24 });

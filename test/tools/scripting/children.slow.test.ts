@@ -5,12 +5,12 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { statOf } from "../../../src/terminal/family.js";
-import { Relay } from "../../support/relay.js";
-import { pause, until, within } from "../../support/wait.js";
-import { User } from "../commands/user.js";
-import { Script } from "./script.js";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { statOf } from "../../../src/terminal/family.ts";
+import { Relay } from "../../support/relay.ts";
+import { pause, until, within } from "../../support/wait.ts";
+import { User } from "../commands/user.ts";
+import { Script } from "./script.ts";
 
 const user = await User.create();
 const { db } = user;

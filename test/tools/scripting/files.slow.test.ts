@@ -1,12 +1,12 @@
 /** Commands that write files or change many keys, in the order of events that could lose data. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { Caller } from "../../../src/client/calls/caller.js";
-import { readPages } from "../../../src/client/store/reads.js";
-import { prefixSpan } from "../../../src/client/wire/keys.js";
-import { User } from "../commands/user.js";
-import { Script } from "./script.js";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { Caller } from "../../../src/client/calls/caller.ts";
+import { readPages } from "../../../src/client/store/reads.ts";
+import { prefixSpan } from "../../../src/client/wire/keys.ts";
+import { User } from "../commands/user.ts";
+import { Script } from "./script.ts";
 
 const user = await User.create();
 const { db } = user;

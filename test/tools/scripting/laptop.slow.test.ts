@@ -3,12 +3,12 @@ import { equal, match, rejects } from "node:assert/strict";
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { temporaryFolder } from "../../../src/base/testing/temporary-folder.js";
-import { startCluster, startServer } from "../../../src/main/embedded/index.js";
-import { processToken } from "../../../src/tools/up/processes.js";
-import { refuseForeign } from "../../../src/tools/up/state.js";
-import { runProgram, synod } from "../../support/processes.js";
-import { Up } from "../../support/up.js";
+import { temporaryFolder } from "../../../src/base/testing/temporary-folder.ts";
+import { startCluster, startServer } from "../../../src/main/embedded/index.ts";
+import { processToken } from "../../../src/tools/up/processes.ts";
+import { refuseForeign } from "../../../src/tools/up/state.ts";
+import { runProgram, synod } from "../../support/processes.ts";
+import { Up } from "../../support/up.ts";
 
 test("a cluster of up outlasts SIGHUP, a second up, and down --wipe of a copy or without up.json", async (t) => {
   const up = await Up.start(1);

@@ -5,11 +5,11 @@ import { mkdirSync, readdirSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { delimiter, dirname, join } from "node:path";
 import { Transform } from "node:stream";
-import { splitAddress } from "../../../src/base/address.js";
-import { ROOT, type RunResult, runProgram, SYNOD, SYNODCTL, spawnProgram } from "../../support/processes.js";
-import { Running } from "../../support/running.js";
-import { until } from "../../support/wait.js";
-import type { User } from "../commands/user.js";
+import { splitAddress } from "../../../src/base/address.ts";
+import { ROOT, type RunResult, runProgram, SYNOD, SYNODCTL, spawnProgram } from "../../support/processes.ts";
+import { Running } from "../../support/running.ts";
+import { until } from "../../support/wait.ts";
+import type { User } from "../commands/user.ts";
 
 /** `$P` is a prefix, and `$V` a value. Neither is UTF-8. */
 const PRELUDE = String.raw`set -eo pipefail; P=$N$'\xe9/' V=$'caf\xe9';`;

@@ -4,14 +4,14 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.js";
-import { commandsOf } from "../../../src/tools/common/frame/command.js";
-import { SYNOD } from "../../../src/tools/programs/program.js";
-import { askHttp } from "../../support/http-ask.js";
-import { pause, until } from "../../support/wait.js";
-import { User } from "../commands/user.js";
-import { ROWS, type Row } from "./rows.js";
-import { Script } from "./script.js";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
+import { commandsOf } from "../../../src/tools/common/frame/command.ts";
+import { SYNOD } from "../../../src/tools/programs/program.ts";
+import { askHttp } from "../../support/http-ask.ts";
+import { pause, until } from "../../support/wait.ts";
+import { User } from "../commands/user.ts";
+import { ROWS, type Row } from "./rows.ts";
+import { Script } from "./script.ts";
 
 /** The cases that fail with 0.6.0. Nearly every command fails the first two troubles there, from one cause each, so a few stand for all. */
 const IN_SHORT = [

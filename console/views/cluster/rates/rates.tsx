@@ -1,13 +1,13 @@
 /** How many writes clients made in the last two minutes, how long they took, and where none was answered. */
 import type { JSX } from "preact";
-import { Recording } from "../../../../src/api/gen/recording_pb.js";
-import { useMembers } from "../../../members/context.js";
-import { useNews } from "../../../members/news.js";
-import { countText, duration } from "../../../parts/format.js";
-import { Old } from "../../../parts/old.js";
-import { useCalm } from "../../../parts/use-calm.js";
-import { added, lastSecond, pointOf, ratesOf, seriesOf, type Told } from "./series.js";
-import { nameOfLatency, nameOfRate, Strip } from "./strip.js";
+import { Recording } from "../../../../src/api/gen/recording_pb.ts";
+import { useMembers } from "../../../members/context.ts";
+import { useNews } from "../../../members/news.ts";
+import { countText, duration } from "../../../parts/format.ts";
+import { Old } from "../../../parts/old.tsx";
+import { useCalm } from "../../../parts/use-calm.ts";
+import { added, lastSecond, pointOf, ratesOf, seriesOf, type Told } from "./series.ts";
+import { nameOfLatency, nameOfRate, Strip } from "./strip.tsx";
 
 /** Lines move this often, numbers once a second. */
 const EVERY_MS = 250;

@@ -2,8 +2,8 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import { ObserveResponseSchema } from "../../../../src/api/gen/recording_pb.js";
-import { added, lastSecond, pointOf, ratesOf, seriesOf } from "./series.js";
+import { ObserveResponseSchema } from "../../../../src/api/gen/recording_pb.ts";
+import { added, lastSecond, pointOf, ratesOf, seriesOf } from "./series.ts";
 
 const observed = (init: MessageInitShape<typeof ObserveResponseSchema>) => create(ObserveResponseSchema, init);
 const NEWEST = 1000n;

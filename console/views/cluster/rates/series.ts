@@ -2,7 +2,7 @@
  * Writes a second and their latency, from what all servers counted. It must never show a mean: one slow write among a thousand is what people
  * look for.
  */
-import type { Gap, ObserveResponse, Piece } from "../../../../src/api/gen/recording_pb.js";
+import type { Gap, ObserveResponse, Piece } from "../../../../src/api/gen/recording_pb.ts";
 
 export const PIECE_MS = 250;
 const US_A_MS = 1000;

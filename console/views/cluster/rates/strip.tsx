@@ -3,9 +3,9 @@
  * their colours from the page.
  */
 import type { JSX } from "preact";
-import { countText, duration } from "../../../parts/format.js";
-import { useWidth } from "../../../parts/use-width.js";
-import { type Pause, PIECE_MS, SHOWN_PIECES } from "./series.js";
+import { countText, duration } from "../../../parts/format.ts";
+import { useWidth } from "../../../parts/use-width.ts";
+import { type Pause, PIECE_MS, SHOWN_PIECES } from "./series.ts";
 
 const HEIGHT = 84;
 /** Room for the names of gaps above the lines, or of times below them. */

@@ -1,6 +1,6 @@
 /** Made-up records of five servers: a write and an election, each server with a clock of its own whose offset the test knows. */
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import { type MomentSchema, type TraceResponse, TraceResponseSchema } from "../../../../src/api/gen/recording_pb.js";
+import { type MomentSchema, type TraceResponse, TraceResponseSchema } from "../../../../src/api/gen/recording_pb.ts";
 
 const VOTERS = [1n, 2n, 3n, 4n, 5n];
 const COORDINATOR = 3n;

@@ -2,7 +2,7 @@
  * Puts the clocks of several servers on one axis, as NTP does: a message cannot arrive before it left, so one in each direction bounds how far
  * two clocks are apart. It must never hide how wide the bounds are.
  */
-import type { Moment, TraceResponse } from "../../../../src/api/gen/recording_pb.js";
+import type { Moment, TraceResponse } from "../../../../src/api/gen/recording_pb.ts";
 
 /** How far a server's clock is ahead of the reference, in microseconds. */
 export type Offset = {

@@ -1,8 +1,8 @@
 /** How a server took over, from the moment it missed the coordinator to the first write after it, told step by step. */
-import type { TraceResponse } from "../../../../src/api/gen/recording_pb.js";
-import { countText, duration } from "../../../parts/format.js";
-import { arrowsOf, disksOf, factsOf, type Mark, type Picture, type Scene, type Seen, type Step, sceneOf } from "./picture.js";
-import { neededOf, participantsOf, progressText, quorumText, type Vote, votesOf } from "./quorum.js";
+import type { TraceResponse } from "../../../../src/api/gen/recording_pb.ts";
+import { countText, duration } from "../../../parts/format.ts";
+import { arrowsOf, disksOf, factsOf, type Mark, type Picture, type Scene, type Seen, type Step, sceneOf } from "./picture.ts";
+import { neededOf, participantsOf, progressText, quorumText, type Vote, votesOf } from "./quorum.ts";
 
 /** Room after the last moment that is told, as a share of what came after the coordinator was missed. */
 const TAIL_SHARE = 0.1;

@@ -2,14 +2,14 @@
 
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { duration } from "../../../parts/format.js";
-import { Old } from "../../../parts/old.js";
-import { Servers } from "../servers.js";
-import type { Picture } from "./picture.js";
-import { usePlayback } from "./playback.js";
-import { Player } from "./player.js";
-import { type Subject, usePicture } from "./records.js";
-import { TestWrite } from "./test-write.js";
+import { duration } from "../../../parts/format.ts";
+import { Old } from "../../../parts/old.tsx";
+import { Servers } from "../servers.tsx";
+import type { Picture } from "./picture.ts";
+import { usePlayback } from "./playback.ts";
+import { Player } from "./player.tsx";
+import { type Subject, usePicture } from "./records.ts";
+import { TestWrite } from "./test-write.tsx";
 
 const NO_WRITE = "Servers record writes while this view is open. The next one is drawn here.";
 const NOTHING: Readonly<Record<Subject, string>> = {

@@ -1,5 +1,5 @@
 /** Where things stand in the space-time diagram. Time runs to the right and servers are rows; on a narrow screen time runs down. */
-import type { Scale } from "./scale.js";
+import type { Scale } from "./scale.ts";
 
 export type Point = readonly [x: number, y: number];
 

@@ -1,6 +1,6 @@
 /** The legend of the diagram. */
 import type { JSX } from "preact";
-import { isSlow, type Picture } from "./picture.js";
+import { isSlow, type Picture } from "./picture.ts";
 
 /** The classes of each line, and its meaning. */
 type Lines = ReadonlyArray<readonly [kind: string, text: string]>;

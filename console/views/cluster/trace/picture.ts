@@ -2,8 +2,8 @@
  * The model of the space-time diagram: the messages and disk writes of all servers on one axis, from each server's own recording.
  * It must never present a guess as if it had been recorded.
  */
-import type { Moment, TraceResponse } from "../../../../src/api/gen/recording_pb.js";
-import { isSentTo, offsetsFrom } from "./align.js";
+import type { Moment, TraceResponse } from "../../../../src/api/gen/recording_pb.ts";
+import { isSentTo, offsetsFrom } from "./align.ts";
 
 /** All times are microseconds from the start of the picture; servers are ReplicaIds. */
 export type Arrow = {

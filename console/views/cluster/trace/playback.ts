@@ -1,7 +1,7 @@
 /** Moves through a picture: by itself, or step by step. It must never start by itself where a person wants no motion. */
 import { useEffect, useState } from "preact/hooks";
-import type { Picture } from "./picture.js";
-import { scaleOf } from "./scale.js";
+import type { Picture } from "./picture.ts";
+import { scaleOf } from "./scale.ts";
 
 /** `resting`: its end is shown for a while, and then it is `over`. `held`: a person has paused it, or moves by steps. */
 type Mode = "playing" | "resting" | "over" | "held";

@@ -2,17 +2,17 @@
 
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
-import { useCluster } from "../../../members/context.js";
-import { countText, duration } from "../../../parts/format.js";
-import { Pebbles } from "../../../parts/pebbles.js";
-import { useShortcuts } from "../../../shell/shortcuts.js";
-import { momentText } from "../moment-text.js";
-import { Servers } from "../servers.js";
-import { Legend } from "./legend.js";
-import type { Period, Picture } from "./picture.js";
-import { type Playback, slownessOf } from "./playback.js";
-import { scaleOf } from "./scale.js";
-import { SpaceTime } from "./space-time.js";
+import { useCluster } from "../../../members/context.ts";
+import { countText, duration } from "../../../parts/format.ts";
+import { Pebbles } from "../../../parts/pebbles.tsx";
+import { useShortcuts } from "../../../shell/shortcuts.ts";
+import { momentText } from "../moment-text.ts";
+import { Servers } from "../servers.tsx";
+import { Legend } from "./legend.tsx";
+import type { Period, Picture } from "./picture.ts";
+import { type Playback, slownessOf } from "./playback.ts";
+import { scaleOf } from "./scale.ts";
+import { SpaceTime } from "./space-time.tsx";
 
 type Props = { readonly picture: Picture; readonly playback: Playback };
 

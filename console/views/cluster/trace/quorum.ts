@@ -1,6 +1,6 @@
 /** Counts a past write or election by the voters that its record names. It must never use today's voters: they change as servers fail. */
-import type { TraceResponse } from "../../../../src/api/gen/recording_pb.js";
-import type { Scene } from "./picture.js";
+import type { TraceResponse } from "../../../../src/api/gen/recording_pb.ts";
+import type { Scene } from "./picture.ts";
 
 /** A server that the coordinator counted, and when it did. */
 export type Vote = { readonly server: bigint; readonly atUs: number };

@@ -1,14 +1,14 @@
 /** Asks the members for the records behind a picture. Servers record writes only while somebody asks. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { Recording, type TraceRequestSchema, type TraceResponse } from "../../../../src/api/gen/recording_pb.js";
-import type { ServerRow } from "../../../../src/api/operator/gather.js";
-import { useCluster, useMembers } from "../../../members/context.js";
-import type { Members } from "../../../members/members.js";
-import { type Polled, usePoll } from "../../../members/poll.js";
-import { coordinatorOf } from "../../../parts/server-glyph.js";
-import { electionStory } from "./election-story.js";
-import { idOf, type Picture } from "./picture.js";
-import { writeStory } from "./write-story.js";
+import { Recording, type TraceRequestSchema, type TraceResponse } from "../../../../src/api/gen/recording_pb.ts";
+import type { ServerRow } from "../../../../src/api/operator/gather.ts";
+import { useCluster, useMembers } from "../../../members/context.ts";
+import type { Members } from "../../../members/members.ts";
+import { type Polled, usePoll } from "../../../members/poll.ts";
+import { coordinatorOf } from "../../../parts/server-glyph.tsx";
+import { electionStory } from "./election-story.ts";
+import { idOf, type Picture } from "./picture.ts";
+import { writeStory } from "./write-story.ts";
 
 /** The things that can be followed. */
 export type Subject = "newest" | "slowest" | "election";

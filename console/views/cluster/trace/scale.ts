@@ -1,5 +1,5 @@
 /** Maps times to positions in the picture. An election is mostly waiting, so long idle periods are shortened and labelled. */
-import type { Picture } from "./picture.js";
+import type { Picture } from "./picture.ts";
 
 /** An idle period; `fromUs` and `endUs` on the axis of time. */
 export type Rest = { readonly fromUs: number; readonly endUs: number };

@@ -4,11 +4,11 @@
  */
 import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
-import { duration } from "../../../parts/format.js";
-import { useWidth } from "../../../parts/use-width.js";
-import { type Geometry, geometryOf, HEAD, onWay, type Point, TALL_HEAD } from "./geometry.js";
-import { type Arrow, type Diagram, type Disk, isSlow, type Mark, type Period } from "./picture.js";
-import type { Scale } from "./scale.js";
+import { duration } from "../../../parts/format.ts";
+import { useWidth } from "../../../parts/use-width.ts";
+import { type Geometry, geometryOf, HEAD, onWay, type Point, TALL_HEAD } from "./geometry.ts";
+import { type Arrow, type Diagram, type Disk, isSlow, type Mark, type Period } from "./picture.ts";
+import type { Scale } from "./scale.ts";
 import "./space-time.css";
 
 /** Below this the page is a phone's, and time runs down. */

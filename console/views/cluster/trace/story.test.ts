@@ -1,15 +1,15 @@
 /** The pictures against records whose truth is known: clocks on one axis, arrows, and the sentence of each step. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { present } from "../../../../src/base/assert.js";
-import { fc } from "../../../../src/base/testing/fast-check.js";
-import { EVEN, recordedElection, recordedWrite, type Timing } from "../testing/records.js";
-import { offsetsFrom } from "./align.js";
-import { electionStory } from "./election-story.js";
-import type { Picture } from "./picture.js";
-import { heldAt } from "./playback.js";
-import { scaleOf } from "./scale.js";
-import { writeStory } from "./write-story.js";
+import { present } from "../../../../src/base/assert.ts";
+import { fc } from "../../../../src/base/testing/fast-check.ts";
+import { EVEN, recordedElection, recordedWrite, type Timing } from "../testing/records.ts";
+import { offsetsFrom } from "./align.ts";
+import { electionStory } from "./election-story.ts";
+import type { Picture } from "./picture.ts";
+import { heldAt } from "./playback.ts";
+import { scaleOf } from "./scale.ts";
+import { writeStory } from "./write-story.ts";
 
 /** Any clocks and ways. */
 const timings = fc

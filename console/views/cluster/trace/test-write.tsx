@@ -1,12 +1,12 @@
 /** A button that sends one write through the cluster, so that an idle cluster has something to show. It must never change a key. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { Compare_CompareResult, Compare_CompareTarget, KV } from "../../../../src/api/gen/etcd/rpc_pb.js";
-import { messageOf } from "../../../../src/base/errors.js";
-import { utf8Encode } from "../../../../src/base/utf8.js";
-import { useMembers } from "../../../members/context.js";
-import { useRights } from "../../../members/rights.js";
-import { nameOf } from "../../../parts/key-name.js";
+import { Compare_CompareResult, Compare_CompareTarget, KV } from "../../../../src/api/gen/etcd/rpc_pb.ts";
+import { messageOf } from "../../../../src/base/errors.ts";
+import { utf8Encode } from "../../../../src/base/utf8.ts";
+import { useMembers } from "../../../members/context.ts";
+import { useRights } from "../../../members/rights.ts";
+import { nameOf } from "../../../parts/key-name.ts";
 
 const key = utf8Encode("synod-console-test");
 /** A put under a condition that never holds. The servers agree on it as on any write. */

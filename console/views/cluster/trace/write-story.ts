@@ -1,8 +1,8 @@
 /** One batch of writes, from the first request to the answers, told step by step for somebody who has never read of Paxos. */
-import type { TraceResponse } from "../../../../src/api/gen/recording_pb.js";
-import { countText, duration } from "../../../parts/format.js";
-import { arrowsOf, disksOf, factsOf, type Mark, type Picture, type Seen, type Step, sceneOf } from "./picture.js";
-import { neededOf, participantsOf, progressText, quorumText, type Vote, votesOf } from "./quorum.js";
+import type { TraceResponse } from "../../../../src/api/gen/recording_pb.ts";
+import { countText, duration } from "../../../parts/format.ts";
+import { arrowsOf, disksOf, factsOf, type Mark, type Picture, type Seen, type Step, sceneOf } from "./picture.ts";
+import { neededOf, participantsOf, progressText, quorumText, type Vote, votesOf } from "./quorum.ts";
 
 /** The share of the picture for the time after the answer, in which little happens. */
 const TAIL_SHARE = 0.3;

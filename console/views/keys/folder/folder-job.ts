@@ -2,15 +2,15 @@
  * Deletes a folder or brings it back, step by step. A job outlives its pane, so that a look at a key does not stop the writing. It keeps
  * nothing that a reload would need: the history tells what is still missing.
  */
-import { messageOf } from "../../../../src/base/errors.js";
-import { deleteFolder, type FolderOutcome, type Listing, listFolder } from "../../../../src/tools/common/revert/delete-folder.js";
-import { Deletions, WatchLost } from "../../../../src/tools/common/revert/deletions.js";
-import { type Past, type PastDeletion, planBringBack, readPast } from "../../../../src/tools/common/revert/past-deletions.js";
-import type { Plan, Step } from "../../../../src/tools/common/revert/plan.js";
-import { readRevision, type Span } from "../../../../src/tools/common/revert/port.js";
-import { type Outcome, RevertWriter } from "../../../../src/tools/common/revert/writer.js";
-import type { Members } from "../../../members/members.js";
-import { PagePort } from "./page-port.js";
+import { messageOf } from "../../../../src/base/errors.ts";
+import { deleteFolder, type FolderOutcome, type Listing, listFolder } from "../../../../src/tools/common/revert/delete-folder.ts";
+import { Deletions, WatchLost } from "../../../../src/tools/common/revert/deletions.ts";
+import { type Past, type PastDeletion, planBringBack, readPast } from "../../../../src/tools/common/revert/past-deletions.ts";
+import type { Plan, Step } from "../../../../src/tools/common/revert/plan.ts";
+import { readRevision, type Span } from "../../../../src/tools/common/revert/port.ts";
+import { type Outcome, RevertWriter } from "../../../../src/tools/common/revert/writer.ts";
+import type { Members } from "../../../members/members.ts";
+import { PagePort } from "./page-port.ts";
 
 /** A restore may finish hundreds of transactions a second. */
 const TELL_EVERY_MS = 500;

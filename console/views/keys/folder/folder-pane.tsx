@@ -1,19 +1,19 @@
 /** A folder: how many keys it has, and the ways to delete them all and to bring them back. */
 import type { JSX, TargetedEvent } from "preact";
 import { useLayoutEffect, useReducer, useRef } from "preact/hooks";
-import { KV, type RangeResponse } from "../../../../src/api/gen/etcd/rpc_pb.js";
-import { isDenied } from "../../../members/call-error.js";
-import { useMembers } from "../../../members/context.js";
-import type { Identity } from "../../../members/identity.js";
-import { usePoll } from "../../../members/poll.js";
-import { useRights } from "../../../members/rights.js";
-import { counted } from "../../../parts/format.js";
-import { bytesOf, type KeyName } from "../../../parts/key-name.js";
-import { Old } from "../../../parts/old.js";
-import { behindFolder } from "../tree.js";
-import { FolderJob } from "./folder-job.js";
-import { Question } from "./question.js";
-import { Result } from "./result.js";
+import { KV, type RangeResponse } from "../../../../src/api/gen/etcd/rpc_pb.ts";
+import { isDenied } from "../../../members/call-error.ts";
+import { useMembers } from "../../../members/context.ts";
+import type { Identity } from "../../../members/identity.ts";
+import { usePoll } from "../../../members/poll.ts";
+import { useRights } from "../../../members/rights.ts";
+import { counted } from "../../../parts/format.ts";
+import { bytesOf, type KeyName } from "../../../parts/key-name.ts";
+import { Old } from "../../../parts/old.tsx";
+import { behindFolder } from "../tree.ts";
+import { FolderJob } from "./folder-job.ts";
+import { Question } from "./question.tsx";
+import { Result } from "./result.tsx";
 import "./folder.css";
 
 const POLL_EVERY_MS_MIN = 1000;

@@ -1,6 +1,6 @@
 /** The cluster behind the page, as the shared code of a revert needs it. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { type Event, Event_EventType, type KeyValue } from "../../../../src/api/gen/etcd/data_pb.js";
+import { type Event, Event_EventType, type KeyValue } from "../../../../src/api/gen/etcd/data_pb.ts";
 import {
   Compare_CompareResult,
   Compare_CompareTarget,
@@ -8,7 +8,7 @@ import {
   type TxnRequestSchema,
   Watch,
   WatchCreateRequest_FilterType,
-} from "../../../../src/api/gen/etcd/rpc_pb.js";
+} from "../../../../src/api/gen/etcd/rpc_pb.ts";
 import {
   type Heard,
   keyAfter,
@@ -22,11 +22,11 @@ import {
   type Txn,
   type TxnAnswer,
   type WatchRequest,
-} from "../../../../src/tools/common/revert/port.js";
-import { CallError, CODE, hasServerCode } from "../../../members/call-error.js";
-import type { Members } from "../../../members/members.js";
-import { afterRunning } from "../../../members/patience.js";
-import { pause } from "../../../members/poll.js";
+} from "../../../../src/tools/common/revert/port.ts";
+import { CallError, CODE, hasServerCode } from "../../../members/call-error.ts";
+import type { Members } from "../../../members/members.ts";
+import { afterRunning } from "../../../members/patience.ts";
+import { pause } from "../../../members/poll.ts";
 
 /** Pages are sized for this many bytes, judged by the page before, and grow by at most `PAGE_STEP`. */
 const PAGE_BYTES = 1024 * 1024;

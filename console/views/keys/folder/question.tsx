@@ -1,11 +1,11 @@
 /** The preview of a change to a folder, its question, and then its progress. The harmless button has the focus, and Escape presses it. */
 import type { JSX, TargetedEvent } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import type { Listing } from "../../../../src/tools/common/revert/delete-folder.js";
-import type { PastDeletion } from "../../../../src/tools/common/revert/past-deletions.js";
-import { counted, countText } from "../../../parts/format.js";
-import type { FolderJob, Preview, Restore } from "./folder-job.js";
-import { KeyList, Problem } from "./result.js";
+import type { Listing } from "../../../../src/tools/common/revert/delete-folder.ts";
+import type { PastDeletion } from "../../../../src/tools/common/revert/past-deletions.ts";
+import { counted, countText } from "../../../parts/format.ts";
+import type { FolderJob, Preview, Restore } from "./folder-job.ts";
+import { KeyList, Problem } from "./result.tsx";
 
 type Props = { readonly job: FolderJob };
 

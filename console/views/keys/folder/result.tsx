@@ -1,11 +1,11 @@
 /** How a change to a folder has ended. */
 import type { JSX } from "preact";
-import type { FolderOutcome } from "../../../../src/tools/common/revert/delete-folder.js";
-import type { Step } from "../../../../src/tools/common/revert/plan.js";
-import type { Outcome } from "../../../../src/tools/common/revert/writer.js";
-import { counted, countText } from "../../../parts/format.js";
-import { nameOf, textOf } from "../../../parts/key-name.js";
-import type { Restore, State } from "./folder-job.js";
+import type { FolderOutcome } from "../../../../src/tools/common/revert/delete-folder.ts";
+import type { Step } from "../../../../src/tools/common/revert/plan.ts";
+import type { Outcome } from "../../../../src/tools/common/revert/writer.ts";
+import { counted, countText } from "../../../parts/format.ts";
+import { nameOf, textOf } from "../../../parts/key-name.ts";
+import type { Restore, State } from "./folder-job.ts";
 
 const SHOWN_KEYS_MAX = 5;
 

@@ -1,12 +1,12 @@
 /** Decided logs written by hand, for tests of what reads them: commands under sessions, one batch a slot. */
-import { EMPTY_BYTES } from "../../../../src/base/bytes.js";
-import { NO_SESSION, type SessionId } from "../../../../src/core/kv/model.js";
-import { BatchBuilder } from "../../../../src/core/kv/operations/batch.js";
-import { type Command, encodeCommand } from "../../../../src/core/kv/operations/command.js";
-import { commandsBatch } from "../../../../src/paxos/terms/batch.js";
-import type { Effect, Event } from "../../../../src/paxos/terms/effect.js";
-import type { Slot } from "../../../../src/paxos/terms/ids.js";
-import { textBytes } from "../../../workload/texts.js";
+import { EMPTY_BYTES } from "../../../../src/base/bytes.ts";
+import { NO_SESSION, type SessionId } from "../../../../src/core/kv/model.ts";
+import { BatchBuilder } from "../../../../src/core/kv/operations/batch.ts";
+import { type Command, encodeCommand } from "../../../../src/core/kv/operations/command.ts";
+import { commandsBatch } from "../../../../src/paxos/terms/batch.ts";
+import type { Effect, Event } from "../../../../src/paxos/terms/effect.ts";
+import type { Slot } from "../../../../src/paxos/terms/ids.ts";
+import { textBytes } from "../../../workload/texts.ts";
 
 /** One request of a batch: session 0 means no session. */
 export type Entry = { readonly session: number; readonly seq: number; readonly unacked?: number; readonly command: Command };

@@ -1,19 +1,19 @@
 /** The steps that the calls of the Auth service are made of. Each rejects with a Refusal. */
 
-import { assert } from "../../../base/assert.js";
-import { type AuthChange, NOBODY, type Caller as UserId } from "../../../core/kv/auth/model.js";
-import type { Reply } from "../../../core/kv/operations/reply.js";
-import type { Random } from "../../../core/ports/random.js";
-import type { ReadWaiter } from "../../../core/server/requests/reads.js";
-import type { Server } from "../../../core/server/server.js";
-import type { ServerConfig } from "../../../core/server/terms/config.js";
-import type { StoreError } from "../../../core/server/terms/store-error.js";
-import { originOf } from "../../../grpc/terms/caller.js";
-import type { Sender } from "../../rpc/auth/passwords.js";
-import type { Users } from "../../rpc/auth/users.js";
-import type { Call } from "../../rpc/calls.js";
-import { ofKvError, ofStoreError, Refusal } from "../../rpc/terms/etcd-errors.js";
-import type { Failure } from "../../rpc/terms/failure.js";
+import { assert } from "../../../base/assert.ts";
+import { type AuthChange, NOBODY, type Caller as UserId } from "../../../core/kv/auth/model.ts";
+import type { Reply } from "../../../core/kv/operations/reply.ts";
+import type { Random } from "../../../core/ports/random.ts";
+import type { ReadWaiter } from "../../../core/server/requests/reads.ts";
+import type { Server } from "../../../core/server/server.ts";
+import type { ServerConfig } from "../../../core/server/terms/config.ts";
+import type { StoreError } from "../../../core/server/terms/store-error.ts";
+import { originOf } from "../../../grpc/terms/caller.ts";
+import type { Sender } from "../../rpc/auth/passwords.ts";
+import type { Users } from "../../rpc/auth/users.ts";
+import type { Call } from "../../rpc/calls.ts";
+import { ofKvError, ofStoreError, Refusal } from "../../rpc/terms/etcd-errors.ts";
+import type { Failure } from "../../rpc/terms/failure.ts";
 
 export type AuthOptions = { readonly server: Server; readonly config: ServerConfig; readonly users: Users; readonly random: Random };
 

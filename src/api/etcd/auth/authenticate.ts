@@ -1,10 +1,10 @@
 /** The login: a name and a password become a token. */
-import { utf8Decode } from "../../../base/utf8.js";
-import type { User } from "../../../core/kv/auth/model.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { isBcryptHash } from "../../rpc/auth/passwords.js";
-import { Refusal, refusal } from "../../rpc/terms/etcd-errors.js";
-import type { AuthCall } from "./auth-call.js";
+import { utf8Decode } from "../../../base/utf8.ts";
+import type { User } from "../../../core/kv/auth/model.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import { isBcryptHash } from "../../rpc/auth/passwords.ts";
+import { Refusal, refusal } from "../../rpc/terms/etcd-errors.ts";
+import type { AuthCall } from "./auth-call.ts";
 
 /** etcd words these two without its prefix, and has no code for them. */
 const NO_PASSWORD = "auth: authentication failed, password was given for no password user";

@@ -3,15 +3,15 @@
 import { deepEqual, equal, notEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { DescMessage, DescMethodUnary, MessageInitShape } from "@bufbuild/protobuf";
-import { TestCluster } from "../../../../sim/testing/test-cluster.js";
-import { present } from "../../../base/assert.js";
-import { pathOf } from "../../../grpc/terms/path.js";
-import { clusterId, replicaId } from "../../../paxos/terms/ids.js";
-import { Cluster, Maintenance } from "../../gen/etcd/rpc_pb.js";
-import { handlersOf } from "../../testing/handlers.js";
-import { memberIdOf } from "../header.js";
-import { callUnary } from "../testing/store-backend.js";
-import { clusterService } from "./cluster-service.js";
+import { TestCluster } from "../../../../sim/testing/test-cluster.ts";
+import { present } from "../../../base/assert.ts";
+import { pathOf } from "../../../grpc/terms/path.ts";
+import { clusterId, replicaId } from "../../../paxos/terms/ids.ts";
+import { Cluster, Maintenance } from "../../gen/etcd/rpc_pb.ts";
+import { handlersOf } from "../../testing/handlers.ts";
+import { memberIdOf } from "../header.ts";
+import { callUnary } from "../testing/store-backend.ts";
+import { clusterService } from "./cluster-service.ts";
 
 const { memberList, memberAdd, memberRemove, memberUpdate } = Cluster.method;
 const { moveLeader } = Maintenance.method;

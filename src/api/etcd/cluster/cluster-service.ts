@@ -1,15 +1,15 @@
-import { isSameAddress } from "../../../base/address.js";
-import type { Server } from "../../../core/server/server.js";
-import type { ServerConfig } from "../../../core/server/terms/config.js";
-import type { Address } from "../../../paxos/terms/ids.js";
-import type { MembershipChange } from "../../../paxos/terms/message.js";
-import { Cluster, Maintenance, type MemberAddRequest, type MemberUpdateRequest } from "../../gen/etcd/rpc_pb.js";
-import { decode } from "../../rpc/messages.js";
-import type { Rpc, RpcOptions } from "../../rpc/rpc.js";
-import { headerOf } from "../header.js";
-import { inSteps, type LocalClient, type LocalOptions } from "../local-client.js";
-import { isLearner, type Member, type MemberConfig, memberFields, membersOf, paxosAddressOf } from "./members.js";
-import { type RefusalKind, refused, timedOut } from "./refusals.js";
+import { isSameAddress } from "../../../base/address.ts";
+import type { Server } from "../../../core/server/server.ts";
+import type { ServerConfig } from "../../../core/server/terms/config.ts";
+import type { Address } from "../../../paxos/terms/ids.ts";
+import type { MembershipChange } from "../../../paxos/terms/message.ts";
+import { Cluster, Maintenance, type MemberAddRequest, type MemberUpdateRequest } from "../../gen/etcd/rpc_pb.ts";
+import { decode } from "../../rpc/messages.ts";
+import type { Rpc, RpcOptions } from "../../rpc/rpc.ts";
+import { headerOf } from "../header.ts";
+import { inSteps, type LocalClient, type LocalOptions } from "../local-client.ts";
+import { isLearner, type Member, type MemberConfig, memberFields, membersOf, paxosAddressOf } from "./members.ts";
+import { type RefusalKind, refused, timedOut } from "./refusals.ts";
 
 /** The parts of a server that these calls use. */
 export type ClusterOptions = LocalOptions & {

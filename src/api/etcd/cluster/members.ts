@@ -1,11 +1,11 @@
 /** Translates between the roster and etcd's members. A member that has joined must never look unstarted, because tools remove those. */
-import { asksForTls, lowestAddress, urlOf } from "../../../base/address.js";
-import type { Server } from "../../../core/server/server.js";
-import type { ServerConfig } from "../../../core/server/terms/config.js";
-import type { Caller } from "../../../grpc/terms/caller.js";
-import { type Address, address } from "../../../paxos/terms/ids.js";
-import { memberIdOf } from "../header.js";
-import { refused } from "./refusals.js";
+import { asksForTls, lowestAddress, urlOf } from "../../../base/address.ts";
+import type { Server } from "../../../core/server/server.ts";
+import type { ServerConfig } from "../../../core/server/terms/config.ts";
+import type { Caller } from "../../../grpc/terms/caller.ts";
+import { type Address, address } from "../../../paxos/terms/ids.ts";
+import { memberIdOf } from "../header.ts";
+import { refused } from "./refusals.ts";
 
 /** A member of the roster, with its id in etcd's API. */
 export type Member = ReturnType<Server["replicaStatus"]>["members"][number] & { readonly id: bigint };

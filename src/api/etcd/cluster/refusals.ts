@@ -1,9 +1,9 @@
 /** The refusals of calls about members. Tools compare etcd's texts, so a reason in our words must never be added to one. */
 
-import { StoreError } from "../../../core/server/terms/store-error.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { detail, ofStoreError, Refusal } from "../../rpc/terms/etcd-errors.js";
-import { OUTCOME_TRAILERS } from "../../rpc/terms/synod-errors.js";
+import { StoreError } from "../../../core/server/terms/store-error.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import { detail, ofStoreError, Refusal } from "../../rpc/terms/etcd-errors.ts";
+import { OUTCOME_TRAILERS } from "../../rpc/terms/synod-errors.ts";
 
 const { INVALID_ARGUMENT, NOT_FOUND, FAILED_PRECONDITION, UNAVAILABLE } = GRPC_STATUS;
 

@@ -2,10 +2,10 @@
  * Requests of etcd's KV service, read by hand as operations of the state machine: they are the hot path. Only what the state machine cannot
  * express is refused here; the other rules are in src/core/kv/operations/txn-check.ts. Byte fields stay views into the message.
  */
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import { bytesTag, type FieldReader, numberTag } from "../../../base/field-reader.js";
-import type { KvErrorKind } from "../../../core/kv/error.js";
-import { TXN_OPERATIONS_MAX } from "../../../core/kv/limits.js";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import { bytesTag, type FieldReader, numberTag } from "../../../base/field-reader.ts";
+import type { KvErrorKind } from "../../../core/kv/error.ts";
+import { TXN_OPERATIONS_MAX } from "../../../core/kv/limits.ts";
 import {
   type Compare,
   type CompareResult,
@@ -19,10 +19,10 @@ import {
   type SortOrder,
   type SortTarget,
   type TxnOperation,
-} from "../../../core/kv/model.js";
-import { withEnd } from "../../../core/kv/operations/operation-codec.js";
-import type { Flaws } from "../../../core/kv/operations/txn-check.js";
-import { refusal } from "../../rpc/terms/etcd-errors.js";
+} from "../../../core/kv/model.ts";
+import { withEnd } from "../../../core/kv/operations/operation-codec.ts";
+import type { Flaws } from "../../../core/kv/operations/txn-check.ts";
+import { refusal } from "../../rpc/terms/etcd-errors.ts";
 
 /** Positions are etcd's numbers. */
 const SORT_ORDERS: readonly SortOrder[] = ["none", "ascend", "descend"];

@@ -1,18 +1,18 @@
 /** Replies of the state machine as messages of etcd's KV service, written by hand: they are the hot path. */
 
-import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
-import { uncleared } from "../../../base/native.js";
-import type { ChosenReads, PinnedRange, PinnedTxn } from "../../../core/kv/kv-store.js";
-import { type Found, newFound, type OperationResult, type PairList, type RangeResult } from "../../../core/kv/model.js";
-import type { Server } from "../../../core/server/server.js";
-import { pairsIn } from "../../rpc/long/forms.js";
-import { LongAnswer, SHORT_BYTES_MAX } from "../../rpc/long/long-answer.js";
-import { pairBytesMax, pairsBytesMax, writeFound, writePair, writePairs } from "../../rpc/long/pair-codec.js";
-import { fixed, items, message, nested, type Part } from "../../rpc/long/parts.js";
-import type { Writing } from "../../rpc/long/piece.js";
-import { ofKvError } from "../../rpc/terms/etcd-errors.js";
-import type { Failure } from "../../rpc/terms/failure.js";
-import { writeHeader } from "../header.js";
+import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.ts";
+import { uncleared } from "../../../base/native.ts";
+import type { ChosenReads, PinnedRange, PinnedTxn } from "../../../core/kv/kv-store.ts";
+import { type Found, newFound, type OperationResult, type PairList, type RangeResult } from "../../../core/kv/model.ts";
+import type { Server } from "../../../core/server/server.ts";
+import { pairsIn } from "../../rpc/long/forms.ts";
+import { LongAnswer, SHORT_BYTES_MAX } from "../../rpc/long/long-answer.ts";
+import { pairBytesMax, pairsBytesMax, writeFound, writePair, writePairs } from "../../rpc/long/pair-codec.ts";
+import { fixed, items, message, nested, type Part } from "../../rpc/long/parts.ts";
+import type { Writing } from "../../rpc/long/piece.ts";
+import { ofKvError } from "../../rpc/terms/etcd-errors.ts";
+import type { Failure } from "../../rpc/terms/failure.ts";
+import { writeHeader } from "../header.ts";
 
 /** The fields of the responses; names and numbers are those of proto/etcd/rpc.proto. */
 const HEADER = 1;

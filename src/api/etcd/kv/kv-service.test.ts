@@ -6,15 +6,15 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { create, type DescMessage, type MessageInitShape, toBinary, toJson } from "@bufbuild/protobuf";
-import { TXN_OPERATIONS_MAX } from "../../../core/kv/limits.js";
-import { sessionId } from "../../../core/kv/model.js";
-import type { Metadata } from "../../../grpc/terms/metadata.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import * as wire from "../../gen/etcd/rpc_pb.js";
-import { SessionTokens } from "../../rpc/session-token.js";
-import { handlersOf } from "../../testing/handlers.js";
-import { callBytes, callUnary, type Ended, StoreBackend } from "../testing/store-backend.js";
-import { kvService } from "./kv-service.js";
+import { TXN_OPERATIONS_MAX } from "../../../core/kv/limits.ts";
+import { sessionId } from "../../../core/kv/model.ts";
+import type { Metadata } from "../../../grpc/terms/metadata.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import * as wire from "../../gen/etcd/rpc_pb.ts";
+import { SessionTokens } from "../../rpc/session-token.ts";
+import { handlersOf } from "../../testing/handlers.ts";
+import { callBytes, callUnary, type Ended, StoreBackend } from "../testing/store-backend.ts";
+import { kvService } from "./kv-service.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const OPEN_END = Uint8Array.of(0);

@@ -1,13 +1,13 @@
 /** Ranges as long answers: whole, or as a stream of parts. */
-import type { Keys } from "../../../core/kv/auth/rights.js";
-import type { PinnedRange } from "../../../core/kv/kv-store.js";
-import type { Server } from "../../../core/server/server.js";
-import type { Call } from "../../rpc/calls.js";
-import { pairsIn } from "../../rpc/long/forms.js";
-import { copyBytesMax, LongAnswer } from "../../rpc/long/long-answer.js";
-import { fixed, inRuns, items, message, nested, type Run } from "../../rpc/long/parts.js";
-import type { Writing } from "../../rpc/long/piece.js";
-import { encodeResult, encodeShortRange } from "./kv-responses.js";
+import type { Keys } from "../../../core/kv/auth/rights.ts";
+import type { PinnedRange } from "../../../core/kv/kv-store.ts";
+import type { Server } from "../../../core/server/server.ts";
+import type { Call } from "../../rpc/calls.ts";
+import { pairsIn } from "../../rpc/long/forms.ts";
+import { copyBytesMax, LongAnswer } from "../../rpc/long/long-answer.ts";
+import { fixed, inRuns, items, message, nested, type Run } from "../../rpc/long/parts.ts";
+import type { Writing } from "../../rpc/long/piece.ts";
+import { encodeResult, encodeShortRange } from "./kv-responses.ts";
 
 /** The fields `kvs` of a RangeResponse, and `range_response` of a RangeStreamResponse. */
 const PAIRS = pairsIn(2);

@@ -3,13 +3,13 @@
  * metadata, so that one client can speak to both.
  */
 
-import { fromBase64 } from "../../../base/base64.js";
-import type { WriteNumber } from "../../../core/server/requests/write.js";
-import { type Metadata, type MetadataValue, metadataGet } from "../../../grpc/terms/metadata.js";
-import type { SessionTokens } from "../../rpc/session-token.js";
-import { readWriteNumber } from "../../rpc/session-token.js";
-import { Refusal } from "../../rpc/terms/etcd-errors.js";
-import { trailersOf } from "../../rpc/terms/synod-errors.js";
+import { fromBase64 } from "../../../base/base64.ts";
+import type { WriteNumber } from "../../../core/server/requests/write.ts";
+import { type Metadata, type MetadataValue, metadataGet } from "../../../grpc/terms/metadata.ts";
+import type { SessionTokens } from "../../rpc/session-token.ts";
+import { readWriteNumber } from "../../rpc/session-token.ts";
+import { Refusal } from "../../rpc/terms/etcd-errors.ts";
+import { trailersOf } from "../../rpc/terms/synod-errors.ts";
 
 /** The session that RegisterSession gave, in base64: a text, since clients can send one anywhere. */
 const SESSION = "synod-session";

@@ -3,14 +3,14 @@
  * coordinator began counting. A late answer therefore renews the lease first, and reports the time left from that. So does a call that may
  * be a retry, because the time of its grant is unknown. Like any renewal, this needs the right to write the lease's keys.
  */
-import type { Reply } from "../../../core/kv/operations/reply.js";
-import type { Server } from "../../../core/server/server.js";
-import { StoreError } from "../../../core/server/terms/store-error.js";
-import { type Call, WriteCall } from "../../rpc/calls.js";
-import { fail } from "../../rpc/handlers.js";
-import { OUTCOME_TRAILERS } from "../../rpc/terms/synod-errors.js";
-import { checkLeaseKeys } from "./lease-rights.js";
-import { isLate, secondsToName } from "./time-left.js";
+import type { Reply } from "../../../core/kv/operations/reply.ts";
+import type { Server } from "../../../core/server/server.ts";
+import { StoreError } from "../../../core/server/terms/store-error.ts";
+import { type Call, WriteCall } from "../../rpc/calls.ts";
+import { fail } from "../../rpc/handlers.ts";
+import { OUTCOME_TRAILERS } from "../../rpc/terms/synod-errors.ts";
+import { checkLeaseKeys } from "./lease-rights.ts";
+import { isLate, secondsToName } from "./time-left.ts";
 
 export type GrantBackend = Pick<Server, "nowMicros" | "store" | "clock"> & { readonly leases: Pick<Server["leases"], "renew"> };
 

@@ -2,16 +2,16 @@
 
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { OPERATOR } from "../../../core/kv/auth/model.js";
-import { leaseId } from "../../../core/kv/model.js";
-import { bytes } from "../../../core/kv/testing/kit.js";
-import { idOf, permit, runAs, storeWith } from "../../../core/kv/testing/users.js";
-import type { ReadWaiter } from "../../../core/server/requests/reads.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { NodeClock } from "../../../main/adapters/node-clock.js";
-import { ANONYMOUS } from "../../rpc/terms/identity.js";
-import { Who } from "../../rpc/who.js";
-import { keepAliveHandler } from "./keep-alive.js";
+import { OPERATOR } from "../../../core/kv/auth/model.ts";
+import { leaseId } from "../../../core/kv/model.ts";
+import { bytes } from "../../../core/kv/testing/kit.ts";
+import { idOf, permit, runAs, storeWith } from "../../../core/kv/testing/users.ts";
+import type { ReadWaiter } from "../../../core/server/requests/reads.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import { NodeClock } from "../../../main/adapters/node-clock.ts";
+import { ANONYMOUS } from "../../rpc/terms/identity.ts";
+import { Who } from "../../rpc/who.ts";
+import { keepAliveHandler } from "./keep-alive.ts";
 
 const nothing = (): void => {};
 

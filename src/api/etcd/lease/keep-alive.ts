@@ -4,28 +4,28 @@
  * more time than its lease has: clients of etcd count from the answer, however long that took (PROTOCOL §5.3, rule L5).
  */
 
-import { FieldReader, numberTag } from "../../../base/field-reader.js";
-import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
-import { Queue } from "../../../base/queue.js";
-import { hasAllKeys } from "../../../core/kv/auth/rights.js";
-import { type LeaseId, leaseId, NO_LEASE } from "../../../core/kv/model.js";
-import type { LeaseWaiter } from "../../../core/server/lease/lease-calls.js";
-import type { Server } from "../../../core/server/server.js";
-import { StoreError } from "../../../core/server/terms/store-error.js";
-import { ETCD_ELECTION_MS } from "../../../core/server/terms/wait-policy.js";
-import type { ServerStream } from "../../../grpc/terms/service.js";
-import type { Micros } from "../../../paxos/terms/ids.js";
-import { deadlineOf, type RawStreamHandler } from "../../rpc/calls.js";
-import { answering, type CallOptions, failStream } from "../../rpc/handlers.js";
-import { checkLapse } from "../../rpc/lapse.js";
-import { noteLeaseUser } from "../../rpc/lease-users.js";
-import { ofStoreError } from "../../rpc/terms/etcd-errors.js";
-import type { Failure } from "../../rpc/terms/failure.js";
-import type { Who } from "../../rpc/who.js";
-import { HEADER_BYTES_MAX, writeHeader } from "../header.js";
-import type { StreamGuard } from "../stream-guard.js";
-import { checkLeaseKeys } from "./lease-rights.js";
-import { secondsToName } from "./time-left.js";
+import { FieldReader, numberTag } from "../../../base/field-reader.ts";
+import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.ts";
+import { Queue } from "../../../base/queue.ts";
+import { hasAllKeys } from "../../../core/kv/auth/rights.ts";
+import { type LeaseId, leaseId, NO_LEASE } from "../../../core/kv/model.ts";
+import type { LeaseWaiter } from "../../../core/server/lease/lease-calls.ts";
+import type { Server } from "../../../core/server/server.ts";
+import { StoreError } from "../../../core/server/terms/store-error.ts";
+import { ETCD_ELECTION_MS } from "../../../core/server/terms/wait-policy.ts";
+import type { ServerStream } from "../../../grpc/terms/service.ts";
+import type { Micros } from "../../../paxos/terms/ids.ts";
+import { deadlineOf, type RawStreamHandler } from "../../rpc/calls.ts";
+import { answering, type CallOptions, failStream } from "../../rpc/handlers.ts";
+import { checkLapse } from "../../rpc/lapse.ts";
+import { noteLeaseUser } from "../../rpc/lease-users.ts";
+import { ofStoreError } from "../../rpc/terms/etcd-errors.ts";
+import type { Failure } from "../../rpc/terms/failure.ts";
+import type { Who } from "../../rpc/who.ts";
+import { HEADER_BYTES_MAX, writeHeader } from "../header.ts";
+import type { StreamGuard } from "../stream-guard.ts";
+import { checkLeaseKeys } from "./lease-rights.ts";
+import { secondsToName } from "./time-left.ts";
 
 /** Renewals of one stream under way: above it the client has to wait. */
 const UNDER_WAY_MAX = 1000;

@@ -1,14 +1,14 @@
 /** Long answers about leases: all leases of one moment, in the order of their grants, and the keys of one. There may be a million. */
 
-import { fieldBytes, int64Bytes } from "../../../base/field-writer.js";
-import type { LeaseKeys } from "../../../core/kv/kv-store.js";
-import { isLogout } from "../../../core/kv/leases/logout-leases.js";
-import type { Server } from "../../../core/server/server.js";
-import { keysIn } from "../../rpc/long/forms.js";
-import { LongAnswer } from "../../rpc/long/long-answer.js";
-import { fixed, items, message, type Part } from "../../rpc/long/parts.js";
-import { piece } from "../../rpc/long/piece.js";
-import { turnsOf } from "../../rpc/turns.js";
+import { fieldBytes, int64Bytes } from "../../../base/field-writer.ts";
+import type { LeaseKeys } from "../../../core/kv/kv-store.ts";
+import { isLogout } from "../../../core/kv/leases/logout-leases.ts";
+import type { Server } from "../../../core/server/server.ts";
+import { keysIn } from "../../rpc/long/forms.ts";
+import { LongAnswer } from "../../rpc/long/long-answer.ts";
+import { fixed, items, message, type Part } from "../../rpc/long/parts.ts";
+import { piece } from "../../rpc/long/piece.ts";
+import { turnsOf } from "../../rpc/turns.ts";
 
 /** Leases between two yields. */
 const STEP_LEASES = 1000;

@@ -1,15 +1,15 @@
 /** Whoever keeps a lease alive, or lists it, needs a right to each of its keys. There may be a million, so they are walked in turns. */
 
-import { SHORT_SLICE_UNITS } from "../../../base/slices.js";
-import type { Access } from "../../../core/kv/auth/model.js";
-import { checkRange, hasAllKeys } from "../../../core/kv/auth/rights.js";
-import type { KvStore, LeaseKeys } from "../../../core/kv/kv-store.js";
-import type { LeaseId } from "../../../core/kv/model.js";
-import type { Server } from "../../../core/server/server.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import type { Failure } from "../../rpc/terms/failure.js";
-import { turnsOf } from "../../rpc/turns.js";
-import type { Right, Who } from "../../rpc/who.js";
+import { SHORT_SLICE_UNITS } from "../../../base/slices.ts";
+import type { Access } from "../../../core/kv/auth/model.ts";
+import { checkRange, hasAllKeys } from "../../../core/kv/auth/rights.ts";
+import type { KvStore, LeaseKeys } from "../../../core/kv/kv-store.ts";
+import type { LeaseId } from "../../../core/kv/model.ts";
+import type { Server } from "../../../core/server/server.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import type { Failure } from "../../rpc/terms/failure.ts";
+import { turnsOf } from "../../rpc/turns.ts";
+import type { Right, Who } from "../../rpc/who.ts";
 
 const GONE: Failure = { status: GRPC_STATUS.CANCELLED, text: "etcdserver: request canceled", trailers: [] };
 

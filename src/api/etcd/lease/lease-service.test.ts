@@ -6,19 +6,19 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary, toJson } from "@bufbuild/protobuf";
-import { SLOW } from "../../../base/testing/run-settings.js";
-import { SESSION_SECRET_BYTES } from "../../../core/kv/limits.js";
-import { type LeaseId, sessionId } from "../../../core/kv/model.js";
-import type { LeaseWaiter } from "../../../core/server/lease/lease-calls.js";
-import { StoreError } from "../../../core/server/terms/store-error.js";
-import { callerOf } from "../../../grpc/terms/caller.js";
-import type { Metadata } from "../../../grpc/terms/metadata.js";
-import type { ServerStream } from "../../../grpc/terms/service.js";
-import * as wire from "../../gen/etcd/rpc_pb.js";
-import { SessionTokens } from "../../rpc/session-token.js";
-import { handlersOf } from "../../testing/handlers.js";
-import { callUnary, StoreBackend } from "../testing/store-backend.js";
-import { leaseService } from "./lease-service.js";
+import { SLOW } from "../../../base/testing/run-settings.ts";
+import { SESSION_SECRET_BYTES } from "../../../core/kv/limits.ts";
+import { type LeaseId, sessionId } from "../../../core/kv/model.ts";
+import type { LeaseWaiter } from "../../../core/server/lease/lease-calls.ts";
+import { StoreError } from "../../../core/server/terms/store-error.ts";
+import { callerOf } from "../../../grpc/terms/caller.ts";
+import type { Metadata } from "../../../grpc/terms/metadata.ts";
+import type { ServerStream } from "../../../grpc/terms/service.ts";
+import * as wire from "../../gen/etcd/rpc_pb.ts";
+import { SessionTokens } from "../../rpc/session-token.ts";
+import { handlersOf } from "../../testing/handlers.ts";
+import { callUnary, StoreBackend } from "../testing/store-backend.ts";
+import { leaseService } from "./lease-service.ts";
 
 const config = { maxRequestBytes: 1.5 * 1024 * 1024, requestTimeoutMs: 5000, grantMs: 600 };
 /** Beyond what a number holds, and with the highest bit set: an id may be any 64 bits. */

@@ -3,31 +3,31 @@
  * asked. Ids have 64 bits and never pass through a number.
  */
 
-import { MICROS_A_MILLI, MILLIS_A_SECOND } from "../../../base/time.js";
-import { isLogoutId } from "../../../core/kv/leases/logout-leases.js";
-import { LEASE_TTL_SECONDS_MAX } from "../../../core/kv/limits.js";
-import { type LeaseId, leaseId, NO_LEASE } from "../../../core/kv/model.js";
-import type { Reply } from "../../../core/kv/operations/reply.js";
-import type { Random } from "../../../core/ports/random.js";
-import type { WriteNumber } from "../../../core/server/requests/write.js";
-import type { Server } from "../../../core/server/server.js";
-import type { ServerConfig } from "../../../core/server/terms/config.js";
-import { drawNonce } from "../../../core/server/terms/draws.js";
-import * as wire from "../../gen/etcd/rpc_pb.js";
-import { type Call, ReadCall, WriteCall } from "../../rpc/calls.js";
-import { fail } from "../../rpc/handlers.js";
-import { noteLeaseUser } from "../../rpc/lease-users.js";
-import { decode, encode } from "../../rpc/messages.js";
-import { type Rpc, raw, streaming } from "../../rpc/rpc.js";
-import { SessionTokens } from "../../rpc/session-token.js";
-import { ofStoreError, refusal } from "../../rpc/terms/etcd-errors.js";
-import type { Failure } from "../../rpc/terms/failure.js";
-import { headerOf } from "../header.js";
-import { writeNumberOf } from "../kv/write-number.js";
-import { GrantCall } from "./grant-call.js";
-import { type KeepAliveOptions, keepAliveHandler, leaseWaitMs } from "./keep-alive.js";
-import { withKeys, withLeases } from "./lease-list.js";
-import { checkLeaseKeys } from "./lease-rights.js";
+import { MICROS_A_MILLI, MILLIS_A_SECOND } from "../../../base/time.ts";
+import { isLogoutId } from "../../../core/kv/leases/logout-leases.ts";
+import { LEASE_TTL_SECONDS_MAX } from "../../../core/kv/limits.ts";
+import { type LeaseId, leaseId, NO_LEASE } from "../../../core/kv/model.ts";
+import type { Reply } from "../../../core/kv/operations/reply.ts";
+import type { Random } from "../../../core/ports/random.ts";
+import type { WriteNumber } from "../../../core/server/requests/write.ts";
+import type { Server } from "../../../core/server/server.ts";
+import type { ServerConfig } from "../../../core/server/terms/config.ts";
+import { drawNonce } from "../../../core/server/terms/draws.ts";
+import * as wire from "../../gen/etcd/rpc_pb.ts";
+import { type Call, ReadCall, WriteCall } from "../../rpc/calls.ts";
+import { fail } from "../../rpc/handlers.ts";
+import { noteLeaseUser } from "../../rpc/lease-users.ts";
+import { decode, encode } from "../../rpc/messages.ts";
+import { type Rpc, raw, streaming } from "../../rpc/rpc.ts";
+import { SessionTokens } from "../../rpc/session-token.ts";
+import { ofStoreError, refusal } from "../../rpc/terms/etcd-errors.ts";
+import type { Failure } from "../../rpc/terms/failure.ts";
+import { headerOf } from "../header.ts";
+import { writeNumberOf } from "../kv/write-number.ts";
+import { GrantCall } from "./grant-call.ts";
+import { type KeepAliveOptions, keepAliveHandler, leaseWaitMs } from "./keep-alive.ts";
+import { withKeys, withLeases } from "./lease-list.ts";
+import { checkLeaseKeys } from "./lease-rights.ts";
 
 /** The shortest lease, whatever the settings. It is etcd's minimum with etcd's defaults. */
 const TTL_SECONDS_MIN = 2;

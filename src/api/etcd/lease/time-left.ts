@@ -3,8 +3,8 @@
  * Clients of etcd count from the answer, and the lease must never end earlier than they expect (PROTOCOL §5.3, rule L5).
  */
 
-import { MICROS_A_MILLI, MILLIS_A_SECOND } from "../../../base/time.js";
-import { END_LATE_MS } from "../../../core/server/lease/lease-clock.js";
+import { MICROS_A_MILLI, MILLIS_A_SECOND } from "../../../base/time.ts";
+import { END_LATE_MS } from "../../../core/server/lease/lease-clock.ts";
 
 /** Whether an answer delayed by `micros` could promise time that has already passed. */
 export function isLate(micros: number): boolean {

@@ -4,24 +4,24 @@
  */
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { leaseId, NO_LEASE, type Operation, type Pair } from "../../../core/kv/model.js";
-import type { Reply } from "../../../core/kv/operations/reply.js";
-import type { ServerStream } from "../../../grpc/terms/service.js";
-import { Election, type LeaderKey, LeaderRequestSchema, LeaderResponseSchema } from "../../gen/etcd/election_pb.js";
-import { failureOf, serverStream } from "../../rpc/handlers.js";
-import { pairsIn } from "../../rpc/long/forms.js";
-import { copyBytesMax, LongAnswer } from "../../rpc/long/long-answer.js";
-import { fixed, items, message as longMessage } from "../../rpc/long/parts.js";
-import { decode, encode } from "../../rpc/messages.js";
-import { checkName } from "../../rpc/request-bounds.js";
-import { type Rpc, streaming } from "../../rpc/rpc.js";
-import type { Failure } from "../../rpc/terms/failure.js";
-import type { Who } from "../../rpc/who.js";
-import { headerOf } from "../header.js";
-import { inSteps, LocalClient } from "../local-client.js";
-import type { StreamGuard } from "../stream-guard.js";
-import { applied, type Holder, KEY_SUFFIX_BYTES_MAX, LockQueue, lockDoor, lockRefusal, type Place, type Seen } from "./lock-queue.js";
-import { type LockOptions, leaseOrNew } from "./lock-service.js";
+import { leaseId, NO_LEASE, type Operation, type Pair } from "../../../core/kv/model.ts";
+import type { Reply } from "../../../core/kv/operations/reply.ts";
+import type { ServerStream } from "../../../grpc/terms/service.ts";
+import { Election, type LeaderKey, LeaderRequestSchema, LeaderResponseSchema } from "../../gen/etcd/election_pb.ts";
+import { failureOf, serverStream } from "../../rpc/handlers.ts";
+import { pairsIn } from "../../rpc/long/forms.ts";
+import { copyBytesMax, LongAnswer } from "../../rpc/long/long-answer.ts";
+import { fixed, items, message as longMessage } from "../../rpc/long/parts.ts";
+import { decode, encode } from "../../rpc/messages.ts";
+import { checkName } from "../../rpc/request-bounds.ts";
+import { type Rpc, streaming } from "../../rpc/rpc.ts";
+import type { Failure } from "../../rpc/terms/failure.ts";
+import type { Who } from "../../rpc/who.ts";
+import { headerOf } from "../header.ts";
+import { inSteps, LocalClient } from "../local-client.ts";
+import type { StreamGuard } from "../stream-guard.ts";
+import { applied, type Holder, KEY_SUFFIX_BYTES_MAX, LockQueue, lockDoor, lockRefusal, type Place, type Seen } from "./lock-queue.ts";
+import { type LockOptions, leaseOrNew } from "./lock-service.ts";
 
 type ElectionOptions = LockOptions & { readonly guard: StreamGuard };
 type Backend = ElectionOptions["server"];

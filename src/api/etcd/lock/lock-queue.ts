@@ -3,19 +3,19 @@
  * same keys when they lock by themselves, so both kinds exclude each other. It must never delete a key that another call was told it holds.
  */
 
-import { assert } from "../../../base/assert.js";
-import { concatBytes } from "../../../base/bytes.js";
-import { utf8Encode } from "../../../base/utf8.js";
-import { checkRange } from "../../../core/kv/auth/rights.js";
-import { type LeaseId, type Operation, type Pair, prefixEnd, type Revision } from "../../../core/kv/model.js";
-import type { Command } from "../../../core/kv/operations/command.js";
-import type { Reply } from "../../../core/kv/operations/reply.js";
-import { StoreError } from "../../../core/server/terms/store-error.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { checkName } from "../../rpc/request-bounds.js";
-import type { RpcOptions } from "../../rpc/rpc.js";
-import { ofKvError, ofStoreError, Refusal } from "../../rpc/terms/etcd-errors.js";
-import type { LocalClient } from "../local-client.js";
+import { assert } from "../../../base/assert.ts";
+import { concatBytes } from "../../../base/bytes.ts";
+import { utf8Encode } from "../../../base/utf8.ts";
+import { checkRange } from "../../../core/kv/auth/rights.ts";
+import { type LeaseId, type Operation, type Pair, prefixEnd, type Revision } from "../../../core/kv/model.ts";
+import type { Command } from "../../../core/kv/operations/command.ts";
+import type { Reply } from "../../../core/kv/operations/reply.ts";
+import { StoreError } from "../../../core/server/terms/store-error.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import { checkName } from "../../rpc/request-bounds.ts";
+import type { RpcOptions } from "../../rpc/rpc.ts";
+import { ofKvError, ofStoreError, Refusal } from "../../rpc/terms/etcd-errors.ts";
+import type { LocalClient } from "../local-client.ts";
 
 /** A contender's key, as one call wrote it. */
 export type Place = Pick<Pair, "key" | "lease" | "createRevision" | "modRevision">;

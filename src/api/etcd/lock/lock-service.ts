@@ -1,14 +1,14 @@
 /** etcd's Lock service. The server queues on its client's behalf; it must never renew the client's lease. */
 
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import { type LeaseId, leaseId, NO_LEASE } from "../../../core/kv/model.js";
-import type { Random } from "../../../core/ports/random.js";
-import { Lock } from "../../gen/etcd/lock_pb.js";
-import type { Rpc } from "../../rpc/rpc.js";
-import { headerOf } from "../header.js";
-import { drawLeaseId } from "../lease/lease-service.js";
-import { inSteps, type LocalClient, type LocalOptions } from "../local-client.js";
-import { applied, LockQueue, lockDoor } from "./lock-queue.js";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import { type LeaseId, leaseId, NO_LEASE } from "../../../core/kv/model.ts";
+import type { Random } from "../../../core/ports/random.ts";
+import { Lock } from "../../gen/etcd/lock_pb.ts";
+import type { Rpc } from "../../rpc/rpc.ts";
+import { headerOf } from "../header.ts";
+import { drawLeaseId } from "../lease/lease-service.ts";
+import { inSteps, type LocalClient, type LocalOptions } from "../local-client.ts";
+import { applied, LockQueue, lockDoor } from "./lock-queue.ts";
 
 /** The lease of a call that names none, as in etcd. */
 const TTL_SECONDS = 60;

@@ -3,13 +3,13 @@
  * It must be computed from the stored bytes, never taken from the running state hash, or damaged memory would go unseen.
  */
 
-import { FIRST_KEY, OPEN_END, REVISION_NOW } from "../../../core/kv/model.js";
-import { compactRevisionOf, PairsHash } from "../../../core/kv/versions/pairs-hash.js";
-import { Maintenance } from "../../gen/etcd/rpc_pb.js";
-import { numberOf } from "../../rpc/messages.js";
-import type { Rpc } from "../../rpc/rpc.js";
-import { headerOf } from "../header.js";
-import { inSteps, type LocalClient, type LocalOptions } from "../local-client.js";
+import { FIRST_KEY, OPEN_END, REVISION_NOW } from "../../../core/kv/model.ts";
+import { compactRevisionOf, PairsHash } from "../../../core/kv/versions/pairs-hash.ts";
+import { Maintenance } from "../../gen/etcd/rpc_pb.ts";
+import { numberOf } from "../../rpc/messages.ts";
+import type { Rpc } from "../../rpc/rpc.ts";
+import { headerOf } from "../header.ts";
+import { inSteps, type LocalClient, type LocalOptions } from "../local-client.ts";
 
 /** Both calls answer from this server's own state, without a quorum. */
 export function hashService(options: LocalOptions): readonly Rpc[] {

@@ -1,16 +1,16 @@
 /** Status, Alarm and Defragment of etcd's Maintenance service. They answer without a quorum, unless they change an alarm. */
 
-import { FENCE_ID } from "../../../base/fence.js";
-import { checkRoot } from "../../../core/kv/auth/rights.js";
-import type { Server } from "../../../core/server/server.js";
-import type { ServerStatus } from "../../../core/server/status.js";
-import type { ServerConfig } from "../../../core/server/terms/config.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { AlarmRequest_AlarmAction as Action, type AlarmRequest, AlarmType, Maintenance } from "../../gen/etcd/rpc_pb.js";
-import { cold, type Rpc } from "../../rpc/rpc.js";
-import { ofKvError, Refusal } from "../../rpc/terms/etcd-errors.js";
-import { headerOf, memberIdOf } from "../header.js";
-import { inSteps, type LocalClient, type LocalOptions } from "../local-client.js";
+import { FENCE_ID } from "../../../base/fence.ts";
+import { checkRoot } from "../../../core/kv/auth/rights.ts";
+import type { Server } from "../../../core/server/server.ts";
+import type { ServerStatus } from "../../../core/server/status.ts";
+import type { ServerConfig } from "../../../core/server/terms/config.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import { AlarmRequest_AlarmAction as Action, type AlarmRequest, AlarmType, Maintenance } from "../../gen/etcd/rpc_pb.ts";
+import { cold, type Rpc } from "../../rpc/rpc.ts";
+import { ofKvError, Refusal } from "../../rpc/terms/etcd-errors.ts";
+import { headerOf, memberIdOf } from "../header.ts";
+import { inSteps, type LocalClient, type LocalOptions } from "../local-client.ts";
 
 /** The version of etcd whose API this is. Clients parse it to decide which calls they may use: 3.7 has RangeStream. */
 export const ETCD_VERSION = "3.7.0";

@@ -1,25 +1,25 @@
 /** Snapshot of etcd's Maintenance service. Its blobs add up to a file in etcd's format, and its SHA-256. */
 
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
-import { sha256, uncleared } from "../../../base/native.js";
-import { exportStore } from "../../../core/etcd-file/export.js";
-import type { HistoryImage } from "../../../core/kv/kv-store.js";
-import { SNAPSHOT_CHUNK_BYTES } from "../../../core/kv/limits.js";
-import type { Revision } from "../../../core/kv/model.js";
-import type { Server } from "../../../core/server/server.js";
-import { Maintenance, SnapshotResponseSchema } from "../../gen/etcd/rpc_pb.js";
-import { type AdminFrom, refusalOfSecrets } from "../../rpc/access.js";
-import { deadlineOf } from "../../rpc/calls.js";
-import { type CallOptions, serverStream } from "../../rpc/handlers.js";
-import type { BackupStreams, Messages, OpenBackup } from "../../rpc/long/backup-streams.js";
-import { encode } from "../../rpc/messages.js";
-import { type Rpc, streaming } from "../../rpc/rpc.js";
-import { ofStoreError } from "../../rpc/terms/etcd-errors.js";
-import type { Failure } from "../../rpc/terms/failure.js";
-import type { Who } from "../../rpc/who.js";
-import { headerOf } from "../header.js";
-import { ETCD_VERSION } from "./maintenance-service.js";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.ts";
+import { sha256, uncleared } from "../../../base/native.ts";
+import { exportStore } from "../../../core/etcd-file/export.ts";
+import type { HistoryImage } from "../../../core/kv/kv-store.ts";
+import { SNAPSHOT_CHUNK_BYTES } from "../../../core/kv/limits.ts";
+import type { Revision } from "../../../core/kv/model.ts";
+import type { Server } from "../../../core/server/server.ts";
+import { Maintenance, SnapshotResponseSchema } from "../../gen/etcd/rpc_pb.ts";
+import { type AdminFrom, refusalOfSecrets } from "../../rpc/access.ts";
+import { deadlineOf } from "../../rpc/calls.ts";
+import { type CallOptions, serverStream } from "../../rpc/handlers.ts";
+import type { BackupStreams, Messages, OpenBackup } from "../../rpc/long/backup-streams.ts";
+import { encode } from "../../rpc/messages.ts";
+import { type Rpc, streaming } from "../../rpc/rpc.ts";
+import { ofStoreError } from "../../rpc/terms/etcd-errors.ts";
+import type { Failure } from "../../rpc/terms/failure.ts";
+import type { Who } from "../../rpc/who.ts";
+import { headerOf } from "../header.ts";
+import { ETCD_VERSION } from "./maintenance-service.ts";
 
 /** While the file is measured, an empty blob after this many slices tells the client that the server is alive. */
 const SILENT_STEPS_MAX = 64;

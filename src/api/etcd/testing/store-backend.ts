@@ -2,22 +2,22 @@
 
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { LEVEL_MAX } from "../../../base/levels.js";
-import { NO_SESSION } from "../../../core/kv/model.js";
-import { BatchBuilder } from "../../../core/kv/operations/batch.js";
-import { type Command, encodeCommand } from "../../../core/kv/operations/command.js";
-import type { Reply } from "../../../core/kv/operations/reply.js";
-import { Store } from "../../../core/kv/store.js";
-import type { Clock } from "../../../core/ports/clock.js";
-import type { ReadWaiter } from "../../../core/server/requests/reads.js";
-import type { WriteNumber, WriteWaiter } from "../../../core/server/requests/write.js";
-import { type Caller, callerOf } from "../../../grpc/terms/caller.js";
-import type { Metadata } from "../../../grpc/terms/metadata.js";
-import type { Responder, UnaryHandler } from "../../../grpc/terms/service.js";
-import { NodeClock } from "../../../main/adapters/node-clock.js";
-import { clusterId, replicaId } from "../../../paxos/terms/ids.js";
-import { gather } from "../../rpc/long/outflows.js";
-import type { Failure } from "../../rpc/terms/failure.js";
+import { LEVEL_MAX } from "../../../base/levels.ts";
+import { NO_SESSION } from "../../../core/kv/model.ts";
+import { BatchBuilder } from "../../../core/kv/operations/batch.ts";
+import { type Command, encodeCommand } from "../../../core/kv/operations/command.ts";
+import type { Reply } from "../../../core/kv/operations/reply.ts";
+import { Store } from "../../../core/kv/store.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
+import type { ReadWaiter } from "../../../core/server/requests/reads.ts";
+import type { WriteNumber, WriteWaiter } from "../../../core/server/requests/write.ts";
+import { type Caller, callerOf } from "../../../grpc/terms/caller.ts";
+import type { Metadata } from "../../../grpc/terms/metadata.ts";
+import type { Responder, UnaryHandler } from "../../../grpc/terms/service.ts";
+import { NodeClock } from "../../../main/adapters/node-clock.ts";
+import { clusterId, replicaId } from "../../../paxos/terms/ids.ts";
+import { gather } from "../../rpc/long/outflows.ts";
+import type { Failure } from "../../rpc/terms/failure.ts";
 
 export class StoreBackend {
   readonly store = Store.empty();

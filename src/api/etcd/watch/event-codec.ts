@@ -1,8 +1,8 @@
 /** Events of the store as a field of WatchResponse, for a copy that has room for all of them. */
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import type { FieldWriter } from "../../../base/field-writer.js";
-import { newFound, type PairList } from "../../../core/kv/model.js";
-import { EVENT, writeFound } from "../../rpc/long/pair-codec.js";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import type { FieldWriter } from "../../../base/field-writer.ts";
+import { newFound, type PairList } from "../../../core/kv/model.ts";
+import { EVENT, writeFound } from "../../rpc/long/pair-codec.ts";
 
 /** The number of that field. */
 export const EVENTS = 11;

@@ -3,8 +3,8 @@
  * watcher from its clients, who then wait for ever. The only end of a watcher that it passes on is a compaction.
  */
 
-import { type Metadata, metadataGet } from "../../../grpc/terms/metadata.js";
-import type { WatchCreateRequest } from "../../gen/etcd/rpc_pb.js";
+import { type Metadata, metadataGet } from "../../../grpc/terms/metadata.ts";
+import type { WatchCreateRequest } from "../../gen/etcd/rpc_pb.ts";
 
 /**
  * The proxy always sets these two options, and lacks the header that etcd's Go client sends otherwise.

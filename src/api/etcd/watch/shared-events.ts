@@ -2,16 +2,16 @@
  * Events that are too many to be encoded in one go, for all watchers that get the same ones. They are measured once. If several watchers
  * wait for them and memory allows it, they are also encoded once. Whichever answer has its turn does the next slice of that work.
  */
-import { assert } from "../../../base/assert.js";
-import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
-import { returnable } from "../../../base/native.js";
-import type { PinnedPairs } from "../../../core/kv/kv-store.js";
-import type { Events } from "../../../core/server/watch/events.js";
-import { eventsIn } from "../../rpc/long/forms.js";
-import type { Pinned } from "../../rpc/long/long-answer.js";
-import { fixed, measureRuns, type Part, partsOfRuns, type Run } from "../../rpc/long/parts.js";
-import type { Writing } from "../../rpc/long/piece.js";
-import { EVENTS, writeEvents } from "./event-codec.js";
+import { assert } from "../../../base/assert.ts";
+import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.ts";
+import { returnable } from "../../../base/native.ts";
+import type { PinnedPairs } from "../../../core/kv/kv-store.ts";
+import type { Events } from "../../../core/server/watch/events.ts";
+import { eventsIn } from "../../rpc/long/forms.ts";
+import type { Pinned } from "../../rpc/long/long-answer.ts";
+import { fixed, measureRuns, type Part, partsOfRuns, type Run } from "../../rpc/long/parts.ts";
+import type { Writing } from "../../rpc/long/piece.ts";
+import { EVENTS, writeEvents } from "./event-codec.ts";
 
 const LISTED_EVENTS = eventsIn(EVENTS);
 

@@ -2,22 +2,22 @@
  * The responses of Watch, as bytes. Events are encoded once, however many watchers get them, as long as all such copies that wait for
  * clients fit into one bound. Other events stay in the store, and leave as long answers (`shared-events.ts`).
  */
-import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.js";
-import { uncleared } from "../../../base/native.js";
-import type { Revision } from "../../../core/kv/model.js";
-import type { Server } from "../../../core/server/server.js";
-import type { Events } from "../../../core/server/watch/events.js";
-import type { Outflow, ServerStream } from "../../../grpc/terms/service.js";
-import { WatchResponseSchema } from "../../gen/etcd/rpc_pb.js";
-import { copyBytesMax, LongAnswer, piecesBytesMax } from "../../rpc/long/long-answer.js";
-import { type HeldArrays, outflowOf } from "../../rpc/long/outflows.js";
-import { PAIR_OVERHEAD_MAX } from "../../rpc/long/pair-codec.js";
-import { fixed, message } from "../../rpc/long/parts.js";
-import type { Writing } from "../../rpc/long/piece.js";
-import { encode } from "../../rpc/messages.js";
-import { HEADER_BYTES_MAX, headerOf, writeHeader } from "../header.js";
-import { writeEvents } from "./event-codec.js";
-import { type CopyRoom, SharedEvents } from "./shared-events.js";
+import { FIELD_BYTES_MAX, FieldWriter } from "../../../base/field-writer.ts";
+import { uncleared } from "../../../base/native.ts";
+import type { Revision } from "../../../core/kv/model.ts";
+import type { Server } from "../../../core/server/server.ts";
+import type { Events } from "../../../core/server/watch/events.ts";
+import type { Outflow, ServerStream } from "../../../grpc/terms/service.ts";
+import { WatchResponseSchema } from "../../gen/etcd/rpc_pb.ts";
+import { copyBytesMax, LongAnswer, piecesBytesMax } from "../../rpc/long/long-answer.ts";
+import { type HeldArrays, outflowOf } from "../../rpc/long/outflows.ts";
+import { PAIR_OVERHEAD_MAX } from "../../rpc/long/pair-codec.ts";
+import { fixed, message } from "../../rpc/long/parts.ts";
+import type { Writing } from "../../rpc/long/piece.ts";
+import { encode } from "../../rpc/messages.ts";
+import { HEADER_BYTES_MAX, headerOf, writeHeader } from "../header.ts";
+import { writeEvents } from "./event-codec.ts";
+import { type CopyRoom, SharedEvents } from "./shared-events.ts";
 
 /** A copy is made in one go, so it may take only as many events to read as fit into a few milliseconds. */
 const COPY_READS_MAX = 32_768;

@@ -7,32 +7,32 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { Client, type ClientDuplexStream, credentials, Metadata, type StatusObject } from "@grpc/grpc-js";
-import { present } from "../../../base/assert.js";
-import { SLOW } from "../../../base/testing/run-settings.js";
-import { HistoryWalk } from "../../../core/kv/versions/history.js";
-import { buffersWithin } from "../../../core/server/terms/memory.js";
-import { StoreError } from "../../../core/server/terms/store-error.js";
-import { WatchHub } from "../../../core/server/watch/watch-hub.js";
-import type { WatchClient, Watcher } from "../../../core/server/watch/watcher.js";
-import { GrpcServer } from "../../../grpc/server.js";
-import { callerOf } from "../../../grpc/terms/caller.js";
-import type { Outflow, ServerStream } from "../../../grpc/terms/service.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { NodeRandom } from "../../../main/adapters/node-random.js";
-import { type Event, Event_EventType } from "../../gen/etcd/data_pb.js";
+import { present } from "../../../base/assert.ts";
+import { SLOW } from "../../../base/testing/run-settings.ts";
+import { HistoryWalk } from "../../../core/kv/versions/history.ts";
+import { buffersWithin } from "../../../core/server/terms/memory.ts";
+import { StoreError } from "../../../core/server/terms/store-error.ts";
+import { WatchHub } from "../../../core/server/watch/watch-hub.ts";
+import type { WatchClient, Watcher } from "../../../core/server/watch/watcher.ts";
+import { GrpcServer } from "../../../grpc/server.ts";
+import { callerOf } from "../../../grpc/terms/caller.ts";
+import type { Outflow, ServerStream } from "../../../grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import { NodeRandom } from "../../../main/adapters/node-random.ts";
+import { type Event, Event_EventType } from "../../gen/etcd/data_pb.ts";
 import {
   WatchCreateRequest_FilterType as Filter,
   WatchRequestSchema,
   type WatchResponse,
   WatchResponseSchema,
-} from "../../gen/etcd/rpc_pb.js";
-import { gather } from "../../rpc/long/outflows.js";
-import { anybody, handlersOf } from "../../testing/handlers.js";
-import { StreamGuard } from "../stream-guard.js";
-import { StoreBackend } from "../testing/store-backend.js";
-import { WatchResponses } from "./watch-responses.js";
-import { watchService } from "./watch-service.js";
-import { WatchStream } from "./watch-stream.js";
+} from "../../gen/etcd/rpc_pb.ts";
+import { gather } from "../../rpc/long/outflows.ts";
+import { anybody, handlersOf } from "../../testing/handlers.ts";
+import { StreamGuard } from "../stream-guard.ts";
+import { StoreBackend } from "../testing/store-backend.ts";
+import { WatchResponses } from "./watch-responses.ts";
+import { watchService } from "./watch-service.ts";
+import { WatchStream } from "./watch-stream.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (value: Uint8Array | undefined): string => new TextDecoder().decode(value);

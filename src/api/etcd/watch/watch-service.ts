@@ -1,12 +1,12 @@
 /** etcd's Watch service: every call is a stream with watchers of its own (`watch-stream.ts`). */
 
-import type { Random } from "../../../core/ports/random.js";
-import type { ServerConfig } from "../../../core/server/terms/config.js";
-import { Watch } from "../../gen/etcd/rpc_pb.js";
-import { type Rpc, streaming } from "../../rpc/rpc.js";
-import type { StreamGuard } from "../stream-guard.js";
-import { WatchResponses } from "./watch-responses.js";
-import { type WatchBackend, WatchStream } from "./watch-stream.js";
+import type { Random } from "../../../core/ports/random.ts";
+import type { ServerConfig } from "../../../core/server/terms/config.ts";
+import { Watch } from "../../gen/etcd/rpc_pb.ts";
+import { type Rpc, streaming } from "../../rpc/rpc.ts";
+import type { StreamGuard } from "../stream-guard.ts";
+import { WatchResponses } from "./watch-responses.ts";
+import { type WatchBackend, WatchStream } from "./watch-stream.ts";
 
 /** Room for a response besides the request that made its events, as etcd counts it. */
 const OVERHEAD_BYTES = 512 * 1024;

@@ -3,26 +3,26 @@
  * answers are kept, and no further request is taken until they have left. A watcher's `created` leaves before anything else of it.
  */
 
-import { compareBytes } from "../../../base/bytes.js";
-import { errorText } from "../../../core/kv/error.js";
-import { FIRST_KEY, isOpenEnd, type Revision } from "../../../core/kv/model.js";
-import type { TimerHandle } from "../../../core/ports/clock.js";
-import type { Server } from "../../../core/server/server.js";
-import { StoreError } from "../../../core/server/terms/store-error.js";
-import type { Events } from "../../../core/server/watch/events.js";
-import type { Interest } from "../../../core/server/watch/interest.js";
-import type { WatchClient, Watcher } from "../../../core/server/watch/watcher.js";
-import type { Outflow, ServerStream } from "../../../grpc/terms/service.js";
-import { WatchCreateRequest_FilterType as Filter, type WatchCreateRequest, WatchRequestSchema } from "../../gen/etcd/rpc_pb.js";
-import { failureOf } from "../../rpc/handlers.js";
-import { checkLapse, isProved } from "../../rpc/lapse.js";
-import { decodeCopy, numberOf } from "../../rpc/messages.js";
-import { goErrorText, ofStoreError, stopped } from "../../rpc/terms/etcd-errors.js";
-import type { Failure } from "../../rpc/terms/failure.js";
-import { every } from "../../rpc/terms/timers.js";
-import { toRead, type Who } from "../../rpc/who.js";
-import { isFromProxy } from "./grpc-proxy.js";
-import { type Addressee, type Answer, idBytes, type WatchResponses } from "./watch-responses.js";
+import { compareBytes } from "../../../base/bytes.ts";
+import { errorText } from "../../../core/kv/error.ts";
+import { FIRST_KEY, isOpenEnd, type Revision } from "../../../core/kv/model.ts";
+import type { TimerHandle } from "../../../core/ports/clock.ts";
+import type { Server } from "../../../core/server/server.ts";
+import { StoreError } from "../../../core/server/terms/store-error.ts";
+import type { Events } from "../../../core/server/watch/events.ts";
+import type { Interest } from "../../../core/server/watch/interest.ts";
+import type { WatchClient, Watcher } from "../../../core/server/watch/watcher.ts";
+import type { Outflow, ServerStream } from "../../../grpc/terms/service.ts";
+import { WatchCreateRequest_FilterType as Filter, type WatchCreateRequest, WatchRequestSchema } from "../../gen/etcd/rpc_pb.ts";
+import { failureOf } from "../../rpc/handlers.ts";
+import { checkLapse, isProved } from "../../rpc/lapse.ts";
+import { decodeCopy, numberOf } from "../../rpc/messages.ts";
+import { goErrorText, ofStoreError, stopped } from "../../rpc/terms/etcd-errors.ts";
+import type { Failure } from "../../rpc/terms/failure.ts";
+import { every } from "../../rpc/terms/timers.ts";
+import { toRead, type Who } from "../../rpc/who.ts";
+import { isFromProxy } from "./grpc-proxy.ts";
+import { type Addressee, type Answer, idBytes, type WatchResponses } from "./watch-responses.ts";
 
 /** The watch id of responses that belong to no watcher: a refusal, or the progress of all. */
 const NO_WATCHER = -1n;

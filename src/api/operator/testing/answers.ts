@@ -1,7 +1,7 @@
 /** Status answers of servers, for tests: all is well unless a test says otherwise. */
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
-import { StatusResponseSchema } from "../../gen/admin_pb.js";
-import type { Refusal, ServerRow } from "../gather.js";
+import { StatusResponseSchema } from "../../gen/admin_pb.ts";
+import type { Refusal, ServerRow } from "../gather.ts";
 
 export type Init = MessageInitShape<typeof StatusResponseSchema>;
 

@@ -1,5 +1,5 @@
 /** Limits the lines that callers without a login cause in the audit log, and counts the rest by their hosts. */
-import { utf8Encode } from "../../../base/utf8.js";
+import { utf8Encode } from "../../../base/utf8.ts";
 
 /** What may be written at once, after a quiet time. */
 export const BURST_BYTES = 1024 * 1024;

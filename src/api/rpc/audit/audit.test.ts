@@ -2,9 +2,9 @@
 
 import { deepEqual, doesNotMatch, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { NodeClock } from "../../../main/adapters/node-clock.js";
-import { Allowance, BURST_BYTES, HOSTS_MAX } from "./allowance.js";
-import { Audit, FIELD_LENGTH_MAX, OMITTED_TOLD_MS, WAITING_CHARACTERS_MAX } from "./audit.js";
+import { NodeClock } from "../../../main/adapters/node-clock.ts";
+import { Allowance, BURST_BYTES, HOSTS_MAX } from "./allowance.ts";
+import { Audit, FIELD_LENGTH_MAX, OMITTED_TOLD_MS, WAITING_CHARACTERS_MAX } from "./audit.ts";
 
 function open(before: () => Promise<void> = async () => {}) {
   const disk = { text: "", logged: [] as string[] };

@@ -2,13 +2,13 @@
  * The audit log: one line of JSON for each login, refusal and change of users or members. It must never make a call wait, and never hold
  * a value, a password or a token. Lines that cannot be written are counted, and the next line that can tells how many.
  */
-import { toBase64 } from "../../../base/base64.js";
-import { isUtf8 } from "../../../base/native.js";
-import type { Clock, TimerHandle } from "../../../core/ports/clock.js";
-import type { Logger } from "../../../core/server/terms/logger.js";
-import type { Caller } from "../../../grpc/terms/caller.js";
-import { LENIENT } from "../messages.js";
-import { Allowance } from "./allowance.js";
+import { toBase64 } from "../../../base/base64.ts";
+import { isUtf8 } from "../../../base/native.ts";
+import type { Clock, TimerHandle } from "../../../core/ports/clock.ts";
+import type { Logger } from "../../../core/server/terms/logger.ts";
+import type { Caller } from "../../../grpc/terms/caller.ts";
+import { LENIENT } from "../messages.ts";
+import { Allowance } from "./allowance.ts";
 
 /** Lines wait for a slow disk up to this many characters. Refusals, which anybody can cause, get only half of that. */
 export const WAITING_CHARACTERS_MAX = 8 * 1024 * 1024;

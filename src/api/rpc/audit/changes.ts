@@ -1,12 +1,12 @@
 /** Changes of users and roles as the audit log shows them. Password hashes stay out. */
 
-import { type AuthChange, OPERATOR } from "../../../core/kv/auth/model.js";
-import type { Server } from "../../../core/server/server.js";
-import { pathOf } from "../../../grpc/terms/path.js";
-import { Auth } from "../../gen/etcd/rpc_pb.js";
-import { SECRET_HOLDER } from "../terms/identity.js";
-import type { Audit, AuditEntry } from "./audit.js";
-import { auditExpiries } from "./writes.js";
+import { type AuthChange, OPERATOR } from "../../../core/kv/auth/model.ts";
+import type { Server } from "../../../core/server/server.ts";
+import { pathOf } from "../../../grpc/terms/path.ts";
+import { Auth } from "../../gen/etcd/rpc_pb.ts";
+import { SECRET_HOLDER } from "../terms/identity.ts";
+import type { Audit, AuditEntry } from "./audit.ts";
+import { auditExpiries } from "./writes.ts";
 
 const { method } = Auth;
 const METHODS = {

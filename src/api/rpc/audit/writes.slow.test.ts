@@ -5,20 +5,20 @@
 
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../../sim/testing/test-cluster.js";
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import { nextInt, seedPrng } from "../../../base/prng.js";
-import { sized } from "../../../base/testing/run-settings.js";
-import { utf8Decode, utf8Encode } from "../../../base/utf8.js";
-import { kvError } from "../../../core/kv/error.js";
-import { FIRST_KEY, leaseId, OPEN_END, type Operation, type SessionId } from "../../../core/kv/model.js";
-import type { Command } from "../../../core/kv/operations/command.js";
-import type { Reply } from "../../../core/kv/operations/reply.js";
-import type { WriteNumber } from "../../../core/server/requests/write.js";
-import { SILENT_LOGGER } from "../../../core/server/terms/logger.js";
-import { NodeClock } from "../../../main/adapters/node-clock.js";
-import { Audit } from "./audit.js";
-import { auditExpiries, audited, LEASE_KEYS_MAX } from "./writes.js";
+import { TestCluster } from "../../../../sim/testing/test-cluster.ts";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import { nextInt, seedPrng } from "../../../base/prng.ts";
+import { sized } from "../../../base/testing/run-settings.ts";
+import { utf8Decode, utf8Encode } from "../../../base/utf8.ts";
+import { kvError } from "../../../core/kv/error.ts";
+import { FIRST_KEY, leaseId, OPEN_END, type Operation, type SessionId } from "../../../core/kv/model.ts";
+import type { Command } from "../../../core/kv/operations/command.ts";
+import type { Reply } from "../../../core/kv/operations/reply.ts";
+import type { WriteNumber } from "../../../core/server/requests/write.ts";
+import { SILENT_LOGGER } from "../../../core/server/terms/logger.ts";
+import { NodeClock } from "../../../main/adapters/node-clock.ts";
+import { Audit } from "./audit.ts";
+import { auditExpiries, audited, LEASE_KEYS_MAX } from "./writes.ts";
 
 const SEEDS = sized({ short: 2, full: 4 });
 const CALLS = 250;

@@ -3,16 +3,16 @@
  * A write counts as made only by the call whose own command the state machine ran.
  */
 
-import type { Auth } from "../../../core/kv/auth/auth-table.js";
-import type { Access, Caller as UserId } from "../../../core/kv/auth/model.js";
-import { checkRange } from "../../../core/kv/auth/rights.js";
-import { errorText, type KvError, type KvErrorKind } from "../../../core/kv/error.js";
-import { NO_LEASE, type Operation, type OperationResult, type RangeEnd } from "../../../core/kv/model.js";
-import { type Command, decodeCommand } from "../../../core/kv/operations/command.js";
-import type { Execution, Reply } from "../../../core/kv/operations/reply.js";
-import type { WriteNumber, WriteWaiter } from "../../../core/server/requests/write.js";
-import type { Server } from "../../../core/server/server.js";
-import type { Audit, AuditEntry, Span } from "./audit.js";
+import type { Auth } from "../../../core/kv/auth/auth-table.ts";
+import type { Access, Caller as UserId } from "../../../core/kv/auth/model.ts";
+import { checkRange } from "../../../core/kv/auth/rights.ts";
+import { errorText, type KvError, type KvErrorKind } from "../../../core/kv/error.ts";
+import { NO_LEASE, type Operation, type OperationResult, type RangeEnd } from "../../../core/kv/model.ts";
+import { type Command, decodeCommand } from "../../../core/kv/operations/command.ts";
+import type { Execution, Reply } from "../../../core/kv/operations/reply.ts";
+import type { WriteNumber, WriteWaiter } from "../../../core/server/requests/write.ts";
+import type { Server } from "../../../core/server/server.ts";
+import type { Audit, AuditEntry, Span } from "./audit.ts";
 
 /** The fields of a line that differ within a call. */
 export type About = Omit<AuditEntry, "who" | "caller" | "call" | "result" | "isStranger">;

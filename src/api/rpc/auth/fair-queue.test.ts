@@ -2,8 +2,8 @@
 
 import { ok } from "node:assert/strict";
 import { test } from "node:test";
-import { NodeClock } from "../../../main/adapters/node-clock.js";
-import { Lanes } from "./fair-queue.js";
+import { NodeClock } from "../../../main/adapters/node-clock.ts";
+import { Lanes } from "./fair-queue.ts";
 
 test("the tasks of a caller who has left cost one look each, and let other work in", async (t) => {
   const count = 1000;

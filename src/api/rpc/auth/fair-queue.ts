@@ -1,5 +1,5 @@
 /** Queues in which the party with the lowest rank goes first, and equal ones take turns. The caller bounds the tasks that wait. */
-import type { Clock } from "../../../core/ports/clock.js";
+import type { Clock } from "../../../core/ports/clock.ts";
 
 /** Whose task it is. `rank` is asked when the next task is chosen, so it may change while tasks wait. At least 0. */
 export type Party = { readonly key: string; readonly rank: () => number };

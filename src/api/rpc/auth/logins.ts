@@ -3,22 +3,22 @@
  * A token that this server has seen before costs three lookups, and no promise.
  */
 
-import { toBase64Url } from "../../../base/base64.js";
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import { NOBODY, STRANGER } from "../../../core/kv/auth/model.js";
-import type { Crypto, TokenSigner } from "../../../core/ports/crypto.js";
-import type { Random } from "../../../core/ports/random.js";
-import type { Server } from "../../../core/server/server.js";
-import type { ServerConfig } from "../../../core/server/terms/config.js";
-import { tableBytesWithin } from "../../../core/server/terms/memory.js";
-import { StoreError } from "../../../core/server/terms/store-error.js";
-import type { Caller, Secret } from "../../../grpc/terms/caller.js";
-import { type Metadata, metadataGet } from "../../../grpc/terms/metadata.js";
-import { ofStoreError, refusal } from "../terms/etcd-errors.js";
-import type { Failure } from "../terms/failure.js";
-import { ANONYMOUS, hasExpired, type Identity, SECRET_HOLDER } from "../terms/identity.js";
-import { Remembered } from "./remember.js";
-import { TokenClock } from "./token-clock.js";
+import { toBase64Url } from "../../../base/base64.ts";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import { NOBODY, STRANGER } from "../../../core/kv/auth/model.ts";
+import type { Crypto, TokenSigner } from "../../../core/ports/crypto.ts";
+import type { Random } from "../../../core/ports/random.ts";
+import type { Server } from "../../../core/server/server.ts";
+import type { ServerConfig } from "../../../core/server/terms/config.ts";
+import { tableBytesWithin } from "../../../core/server/terms/memory.ts";
+import { StoreError } from "../../../core/server/terms/store-error.ts";
+import type { Caller, Secret } from "../../../grpc/terms/caller.ts";
+import { type Metadata, metadataGet } from "../../../grpc/terms/metadata.ts";
+import { ofStoreError, refusal } from "../terms/etcd-errors.ts";
+import type { Failure } from "../terms/failure.ts";
+import { ANONYMOUS, hasExpired, type Identity, SECRET_HOLDER } from "../terms/identity.ts";
+import { Remembered } from "./remember.ts";
+import { TokenClock } from "./token-clock.ts";
 
 const INVALID = refusal("invalid-auth-token").failure;
 const OLD = refusal("auth-revision-old").failure;

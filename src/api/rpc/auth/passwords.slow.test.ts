@@ -2,8 +2,8 @@
 
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { after, test } from "node:test";
-import { nodePorts } from "../../testing/users-of.js";
-import { isBcryptHash, Passwords, WAITING_MAX } from "./passwords.js";
+import { nodePorts } from "../../testing/users-of.ts";
+import { isBcryptHash, Passwords, WAITING_MAX } from "./passwords.ts";
 
 const passwords = new Passwords({ ...nodePorts(), cost: 4 });
 after(() => passwords.close());

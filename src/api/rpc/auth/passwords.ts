@@ -3,17 +3,17 @@
  * their sender down, and lock out neither the account nor others at that address. No password may be kept after its call.
  */
 
-import { toBase64 } from "../../../base/base64.js";
-import { equalInConstantTime } from "../../../base/native.js";
-import { utf8Encode } from "../../../base/utf8.js";
-import type { Clock } from "../../../core/ports/clock.js";
-import type { Crypto } from "../../../core/ports/crypto.js";
-import type { Random } from "../../../core/ports/random.js";
-import { StoreError } from "../../../core/server/terms/store-error.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { ofStoreError, Refusal } from "../terms/etcd-errors.js";
-import { Lanes, type Party, RoundRobin } from "./fair-queue.js";
-import { Remembered } from "./remember.js";
+import { toBase64 } from "../../../base/base64.ts";
+import { equalInConstantTime } from "../../../base/native.ts";
+import { utf8Encode } from "../../../base/utf8.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
+import type { Crypto } from "../../../core/ports/crypto.ts";
+import type { Random } from "../../../core/ports/random.ts";
+import { StoreError } from "../../../core/server/terms/store-error.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import { ofStoreError, Refusal } from "../terms/etcd-errors.ts";
+import { Lanes, type Party, RoundRobin } from "./fair-queue.ts";
+import { Remembered } from "./remember.ts";
 
 /** bcrypt ignores the bytes after these. */
 export const PASSWORD_BYTES_MAX = 72;

@@ -1,6 +1,6 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { Remembered } from "./remember.js";
+import { Remembered } from "./remember.ts";
 
 test("a full cache forgets what was set longest ago, and more of it for a long key", () => {
   const cache = new Remembered<true>(2000);

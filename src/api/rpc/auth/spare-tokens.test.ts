@@ -2,9 +2,9 @@
 
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { secretOf } from "../../../grpc/tls/secret.js";
-import { nodePorts } from "../../testing/users-of.js";
-import { spareTokens } from "./spare-tokens.js";
+import { secretOf } from "../../../grpc/tls/secret.ts";
+import { nodePorts } from "../../testing/users-of.ts";
+import { spareTokens } from "./spare-tokens.ts";
 
 const TTL_MS = 3_600_000;
 const serverWith = (...secrets: number[]) =>

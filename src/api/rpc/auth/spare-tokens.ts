@@ -3,13 +3,13 @@
  * or with their secret. The cluster's secret signs them, so every server takes them: a client may log in at one server and call the next.
  */
 
-import { present } from "../../../base/assert.js";
-import { fromBase64, toBase64Url } from "../../../base/base64.js";
-import { equalInConstantTime } from "../../../base/native.js";
-import { utf8Decode, utf8Encode } from "../../../base/utf8.js";
-import type { Clock } from "../../../core/ports/clock.js";
-import type { Claims, Crypto, TokenSigner } from "../../../core/ports/crypto.js";
-import type { Secret } from "../../../grpc/terms/caller.js";
+import { present } from "../../../base/assert.ts";
+import { fromBase64, toBase64Url } from "../../../base/base64.ts";
+import { equalInConstantTime } from "../../../base/native.ts";
+import { utf8Decode, utf8Encode } from "../../../base/utf8.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
+import type { Claims, Crypto, TokenSigner } from "../../../core/ports/crypto.ts";
+import type { Secret } from "../../../grpc/terms/caller.ts";
 
 /** Separates these tokens from the other uses of the secret. */
 const PURPOSE = "synod spare token\0";

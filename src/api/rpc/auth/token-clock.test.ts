@@ -1,7 +1,7 @@
 /** What TokenClock submits. The test plays the server. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { TokenClock } from "./token-clock.js";
+import { TokenClock } from "./token-clock.ts";
 
 test("a token whose renewal failed is renewed again, and does not end meanwhile", () => {
   const submitted = new Set<string>();

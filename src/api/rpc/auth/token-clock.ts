@@ -4,10 +4,10 @@
  * starts to count anew, so a token may live longer than its time, and an outage ends none.
  */
 
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import { digestsByCommand, SERVER } from "../../../core/kv/auth/model.js";
-import type { Server } from "../../../core/server/server.js";
-import { LIMITS } from "../../../core/server/terms/config.js";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import { digestsByCommand, SERVER } from "../../../core/kv/auth/model.ts";
+import type { Server } from "../../../core/server/server.ts";
+import { LIMITS } from "../../../core/server/terms/config.ts";
 
 const TICKS_A_TTL = 10;
 const TICK_MS_MIN = 250;

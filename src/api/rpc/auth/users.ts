@@ -1,16 +1,16 @@
 /** All that one server keeps for users besides the replicated state. */
 
-import type { Crypto, TokenSigner } from "../../../core/ports/crypto.js";
-import type { Random } from "../../../core/ports/random.js";
-import type { Server } from "../../../core/server/server.js";
-import type { ServerConfig } from "../../../core/server/terms/config.js";
-import type { Secret } from "../../../grpc/terms/caller.js";
-import type { Audit } from "../audit/audit.js";
-import { auditChanges } from "../audit/changes.js";
-import { every } from "../terms/timers.js";
-import { Logins } from "./logins.js";
-import type { Passwords } from "./passwords.js";
-import { spareTokens } from "./spare-tokens.js";
+import type { Crypto, TokenSigner } from "../../../core/ports/crypto.ts";
+import type { Random } from "../../../core/ports/random.ts";
+import type { Server } from "../../../core/server/server.ts";
+import type { ServerConfig } from "../../../core/server/terms/config.ts";
+import type { Secret } from "../../../grpc/terms/caller.ts";
+import type { Audit } from "../audit/audit.ts";
+import { auditChanges } from "../audit/changes.ts";
+import { every } from "../terms/timers.ts";
+import { Logins } from "./logins.ts";
+import type { Passwords } from "./passwords.ts";
+import { spareTokens } from "./spare-tokens.ts";
 
 export type Users = {
   readonly logins: Logins;

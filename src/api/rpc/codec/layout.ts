@@ -4,9 +4,9 @@
  */
 import { type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf";
 import { FeatureSet_FieldPresence } from "@bufbuild/protobuf/wkt";
-import { assert, present } from "../../../base/assert.js";
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import { bytesTag, doubleTag, numberTag } from "../../../base/field-reader.js";
+import { assert, present } from "../../../base/assert.ts";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import { bytesTag, doubleTag, numberTag } from "../../../base/field-reader.ts";
 
 /** A message as protobuf-es has it: an object with a property for each field or oneof. */
 export type Message = Record<string, unknown>;

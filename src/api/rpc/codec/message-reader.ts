@@ -2,11 +2,11 @@
  * Reads a message by its layout, into the objects that protobuf-es would make. It drops unknown fields, and keeps a U+FEFF at the start of a
  * string: without it, two names or passwords would be one. It refuses a known field of a wrong wire type, and all that FieldReader refuses.
  */
-import { MalformedBytes } from "../../../base/bytes.js";
-import { bytesTag, FieldReader } from "../../../base/field-reader.js";
-import { utf8Decode } from "../../../base/utf8.js";
-import { checkFieldCount, checkName } from "../request-bounds.js";
-import type { Choice, Field, Layout, Message } from "./layout.js";
+import { MalformedBytes } from "../../../base/bytes.ts";
+import { bytesTag, FieldReader } from "../../../base/field-reader.ts";
+import { utf8Decode } from "../../../base/utf8.ts";
+import { checkFieldCount, checkName } from "../request-bounds.ts";
+import type { Choice, Field, Layout, Message } from "./layout.ts";
 
 export type ReadOptions = {
   /** Whether the bounds of a request apply. They also bound the depth. */

@@ -2,12 +2,12 @@
  * Writes one message by its layout, with the bytes that protobuf-es would write. Values go to a scratch array as they come. The head of an
  * inner message needs its length, so all heads are put in when the result is copied out: no byte moves once for each level of nesting.
  */
-import { assert } from "../../../base/assert.js";
-import { bytesTag } from "../../../base/field-reader.js";
-import { FIELD_BYTES_MAX, FieldWriter, varintLength } from "../../../base/field-writer.js";
-import { uncleared } from "../../../base/native.js";
-import { utf8Encode } from "../../../base/utf8.js";
-import type { Choice, Field, Layout, Message } from "./layout.js";
+import { assert } from "../../../base/assert.ts";
+import { bytesTag } from "../../../base/field-reader.ts";
+import { FIELD_BYTES_MAX, FieldWriter, varintLength } from "../../../base/field-writer.ts";
+import { uncleared } from "../../../base/native.ts";
+import { utf8Encode } from "../../../base/utf8.ts";
+import type { Choice, Field, Layout, Message } from "./layout.ts";
 
 /** A tag of any size, and a number or a length. */
 const HEAD_BYTES_MAX = 4 + FIELD_BYTES_MAX;

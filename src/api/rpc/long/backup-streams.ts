@@ -4,19 +4,19 @@
  * is ended once it is in the way of another or of writes. Any other is ended only as the last resort of a server that is short of memory.
  */
 
-import type { KvStore } from "../../../core/kv/kv-store.js";
-import type { TimerHandle } from "../../../core/ports/clock.js";
-import type { ReadWaiter } from "../../../core/server/requests/reads.js";
-import type { Server } from "../../../core/server/server.js";
-import type { Backup } from "../../../core/server/snapshots/backup.js";
-import type { StoreError } from "../../../core/server/terms/store-error.js";
-import type { Wait, WaitPolicy } from "../../../core/server/terms/wait-policy.js";
-import type { Metadata } from "../../../grpc/terms/metadata.js";
-import type { ServerStream } from "../../../grpc/terms/service.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import type { Micros } from "../../../paxos/terms/ids.js";
-import type { ApiError } from "../terms/synod-errors.js";
-import type { Who } from "../who.js";
+import type { KvStore } from "../../../core/kv/kv-store.ts";
+import type { TimerHandle } from "../../../core/ports/clock.ts";
+import type { ReadWaiter } from "../../../core/server/requests/reads.ts";
+import type { Server } from "../../../core/server/server.ts";
+import type { Backup } from "../../../core/server/snapshots/backup.ts";
+import type { StoreError } from "../../../core/server/terms/store-error.ts";
+import type { Wait, WaitPolicy } from "../../../core/server/terms/wait-policy.ts";
+import type { Metadata } from "../../../grpc/terms/metadata.ts";
+import type { ServerStream } from "../../../grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import type { Micros } from "../../../paxos/terms/ids.ts";
+import type { ApiError } from "../terms/synod-errors.ts";
+import type { Who } from "../who.ts";
 
 const PAUSE_MS = 1;
 /** How often a waiting backup checks whether it is its turn. */

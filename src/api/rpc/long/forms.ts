@@ -1,11 +1,11 @@
 /** Pairs, keys and events of the store as the items of long answers. A long value is spread over pieces, and found anew for each. */
 
-import { fieldBytes, numberBytes } from "../../../base/field-writer.js";
-import { newFound, type PairList } from "../../../core/kv/model.js";
-import { PAIR, pairBytes } from "../../../core/kv/pair-fields.js";
-import { EVENT, writeFound } from "./pair-codec.js";
-import type { Form } from "./parts.js";
-import { piece, WHOLE_BYTES_MAX, type Writing } from "./piece.js";
+import { fieldBytes, numberBytes } from "../../../base/field-writer.ts";
+import { newFound, type PairList } from "../../../core/kv/model.ts";
+import { PAIR, pairBytes } from "../../../core/kv/pair-fields.ts";
+import { EVENT, writeFound } from "./pair-codec.ts";
+import type { Form } from "./parts.ts";
+import { piece, WHOLE_BYTES_MAX, type Writing } from "./piece.ts";
 
 /** Filled anew for each use: nothing in it outlives a yield. */
 const found = newFound();

@@ -4,19 +4,19 @@
  * A client may take as long as it likes. It is cut off only if it keeps history for which the server has no memory.
  */
 
-import { assert, present } from "../../../base/assert.js";
-import { MESSAGE_PREFIX_BYTES } from "../../../base/message-prefix.js";
-import type { Pin } from "../../../core/kv/model.js";
-import type { Outflow, OutflowSink, Responder } from "../../../grpc/terms/service.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import type { Asked } from "../client-log.js";
-import { type Clocked, perServer } from "../per-server.js";
-import type { Failure } from "../terms/failure.js";
-import { OUTCOME_TRAILERS } from "../terms/synod-errors.js";
-import { turnsOf } from "../turns.js";
-import type { Who } from "../who.js";
-import { PIECE_BYTES_MAX, piece, type Writing } from "./piece.js";
-import { ANSWER_BYTES_MAX, tooLongRead, tooLongWrite } from "./too-long.js";
+import { assert, present } from "../../../base/assert.ts";
+import { MESSAGE_PREFIX_BYTES } from "../../../base/message-prefix.ts";
+import type { Pin } from "../../../core/kv/model.ts";
+import type { Outflow, OutflowSink, Responder } from "../../../grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import type { Asked } from "../client-log.ts";
+import { type Clocked, perServer } from "../per-server.ts";
+import type { Failure } from "../terms/failure.ts";
+import { OUTCOME_TRAILERS } from "../terms/synod-errors.ts";
+import { turnsOf } from "../turns.ts";
+import type { Who } from "../who.ts";
+import { PIECE_BYTES_MAX, piece, type Writing } from "./piece.ts";
+import { ANSWER_BYTES_MAX, tooLongRead, tooLongWrite } from "./too-long.ts";
 
 /** A message up to this size is not worth a long answer. */
 export const SHORT_BYTES_MAX = 32 * 1024;

@@ -1,7 +1,7 @@
 /** Between whole messages and outflows, for callers that have only the one and need the other. */
-import { concatBytes, EMPTY_BYTES } from "../../../base/bytes.js";
-import { MESSAGE_PREFIX_BYTES, messagePrefix } from "../../../base/message-prefix.js";
-import type { Outflow, OutflowSink } from "../../../grpc/terms/service.js";
+import { concatBytes, EMPTY_BYTES } from "../../../base/bytes.ts";
+import { MESSAGE_PREFIX_BYTES, messagePrefix } from "../../../base/message-prefix.ts";
+import type { Outflow, OutflowSink } from "../../../grpc/terms/service.ts";
 
 /** A connection is charged for a piece that waits for its client, even if other connections have the same bytes. */
 const PIECE_BYTES = 32 * 1024;

@@ -1,8 +1,8 @@
 /** Pairs as etcd's KeyValue messages, by hand: a range may have very many of them. */
 
-import { FIELD_BYTES_MAX, type FieldWriter } from "../../../base/field-writer.js";
-import type { Found, Pair } from "../../../core/kv/model.js";
-import { PAIR, writePairFields } from "../../../core/kv/pair-fields.js";
+import { FIELD_BYTES_MAX, type FieldWriter } from "../../../base/field-writer.ts";
+import type { Found, Pair } from "../../../core/kv/model.ts";
+import { PAIR, writePairFields } from "../../../core/kv/pair-fields.ts";
 
 const { key: KEY, createRevision: CREATE_REVISION, modRevision: MOD_REVISION, version: VERSION, value: VALUE, lease: LEASE } = PAIR;
 /** The fields of mvccpb.Event, and the type of a deletion. */

@@ -2,11 +2,11 @@
  * The parts of a long message. Protobuf puts each length before its bytes, so a part is measured first and written later.
  * Neither step holds more of it than a piece. The parts are classes, because a generator function that is made anew takes microseconds.
  */
-import { present } from "../../../base/assert.js";
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import { fieldBytes } from "../../../base/field-writer.js";
-import type { PairList } from "../../../core/kv/model.js";
-import { piece, type Writing } from "./piece.js";
+import { present } from "../../../base/assert.ts";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import { fieldBytes } from "../../../base/field-writer.ts";
+import type { PairList } from "../../../core/kv/model.ts";
+import { piece, type Writing } from "./piece.ts";
 
 /** Items between two yields. */
 const STEP_ITEMS = 256;

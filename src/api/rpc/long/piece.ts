@@ -1,8 +1,8 @@
 /** The piece of a long answer that is being written. There is one for all: it is emptied at the end of each slice of work. */
 
-import { FieldWriter } from "../../../base/field-writer.js";
-import { messagePrefix } from "../../../base/message-prefix.js";
-import { KEY_BYTES_MAX } from "../../../core/kv/limits.js";
+import { FieldWriter } from "../../../base/field-writer.ts";
+import { messagePrefix } from "../../../base/message-prefix.ts";
+import { KEY_BYTES_MAX } from "../../../core/kv/limits.ts";
 
 /** Below the size from which the allocator asks the system for fresh pages each time. */
 export const PIECE_BYTES_MAX = 120 * 1024;

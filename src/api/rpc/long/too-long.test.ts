@@ -3,18 +3,18 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { FIRST_KEY, OPEN_END } from "../../../core/kv/model.js";
-import { bytes } from "../../../core/kv/testing/kit.js";
-import { metadataGet } from "../../../grpc/terms/metadata.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { kvService } from "../../etcd/kv/kv-service.js";
-import { callUnary, StoreBackend } from "../../etcd/testing/store-backend.js";
-import { type RequestOpSchema, TxnRequestSchema, TxnResponseSchema } from "../../gen/etcd/rpc_pb.js";
-import { handlersOf } from "../../testing/handlers.js";
-import type { Failure } from "../terms/failure.js";
-import { LongAnswer } from "./long-answer.js";
-import { message, nested, type Part } from "./parts.js";
-import { ANSWER_BYTES_MAX } from "./too-long.js";
+import { FIRST_KEY, OPEN_END } from "../../../core/kv/model.ts";
+import { bytes } from "../../../core/kv/testing/kit.ts";
+import { metadataGet } from "../../../grpc/terms/metadata.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import { kvService } from "../../etcd/kv/kv-service.ts";
+import { callUnary, StoreBackend } from "../../etcd/testing/store-backend.ts";
+import { type RequestOpSchema, TxnRequestSchema, TxnResponseSchema } from "../../gen/etcd/rpc_pb.ts";
+import { handlersOf } from "../../testing/handlers.ts";
+import type { Failure } from "../terms/failure.ts";
+import { LongAnswer } from "./long-answer.ts";
+import { message, nested, type Part } from "./parts.ts";
+import { ANSWER_BYTES_MAX } from "./too-long.ts";
 
 type Operation = MessageInitShape<typeof RequestOpSchema>;
 

@@ -1,9 +1,9 @@
 /** The errors for an answer that no message can hold. */
 
-import { formatBytes } from "../../../base/quantities.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import type { Failure } from "../terms/failure.js";
-import { trailersOf } from "../terms/synod-errors.js";
+import { formatBytes } from "../../../base/quantities.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import type { Failure } from "../terms/failure.ts";
+import { trailersOf } from "../terms/synod-errors.ts";
 
 /** The longest message that protobuf allows, and that etcd sends. gRPC's prefix has one bit more, but few clients could parse that. */
 export const ANSWER_BYTES_MAX = 2 ** 31 - 1;

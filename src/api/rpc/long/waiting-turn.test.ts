@@ -1,13 +1,13 @@
 /** `LongAnswer` on a connection whose client reads little at a time, without a socket. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { TestClock } from "../../../../sim/testing/test-clock.js";
-import { FREE_BYTES } from "../../../grpc/connection-memory.js";
-import { encodeFrame, FRAME, SETTING } from "../../../grpc/http2/frames.js";
-import type { UnaryHandler } from "../../../grpc/terms/service.js";
-import { requestFields, u32, WireClient } from "../../../grpc/testing/wire.js";
-import { LongAnswer } from "./long-answer.js";
-import { fixed, message } from "./parts.js";
+import { TestClock } from "../../../../sim/testing/test-clock.ts";
+import { FREE_BYTES } from "../../../grpc/connection-memory.ts";
+import { encodeFrame, FRAME, SETTING } from "../../../grpc/http2/frames.ts";
+import type { UnaryHandler } from "../../../grpc/terms/service.ts";
+import { requestFields, u32, WireClient } from "../../../grpc/testing/wire.ts";
+import { LongAnswer } from "./long-answer.ts";
+import { fixed, message } from "./parts.ts";
 
 const CALLS = 100;
 const BYTES = new Uint8Array(100_000);

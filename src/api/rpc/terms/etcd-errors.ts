@@ -3,12 +3,12 @@
  * Go's client compares the whole text, so nothing may be added to it; further details go into the trailer `synod-detail`.
  */
 
-import { errorText, type KvError, type KvErrorKind, kvError } from "../../../core/kv/error.js";
-import type { StoreError } from "../../../core/server/terms/store-error.js";
-import type { Metadata } from "../../../grpc/terms/metadata.js";
-import { GRPC_STATUS, type GrpcStatus } from "../../../grpc/terms/status.js";
-import type { Failure, Wording } from "./failure.js";
-import { type ApiError, codeOf, ofKvError as inOwnWords, STATUS_OF_AUTH, trailersOf } from "./synod-errors.js";
+import { errorText, type KvError, type KvErrorKind, kvError } from "../../../core/kv/error.ts";
+import type { StoreError } from "../../../core/server/terms/store-error.ts";
+import type { Metadata } from "../../../grpc/terms/metadata.ts";
+import { GRPC_STATUS, type GrpcStatus } from "../../../grpc/terms/status.ts";
+import type { Failure, Wording } from "./failure.ts";
+import { type ApiError, codeOf, ofKvError as inOwnWords, STATUS_OF_AUTH, trailersOf } from "./synod-errors.ts";
 
 /** Kinds that are not listed have INVALID_ARGUMENT. */
 const STATUS_OF: Partial<Readonly<Record<KvErrorKind, GrpcStatus>>> = {

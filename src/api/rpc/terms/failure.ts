@@ -1,7 +1,7 @@
-import type { KvError } from "../../../core/kv/error.js";
-import type { StoreError } from "../../../core/server/terms/store-error.js";
-import type { Metadata } from "../../../grpc/terms/metadata.js";
-import type { GrpcStatus } from "../../../grpc/terms/status.js";
+import type { KvError } from "../../../core/kv/error.ts";
+import type { StoreError } from "../../../core/server/terms/store-error.ts";
+import type { Metadata } from "../../../grpc/terms/metadata.ts";
+import type { GrpcStatus } from "../../../grpc/terms/status.ts";
 
 /** How an API words errors. */
 export type Wording = {

@@ -1,7 +1,7 @@
 /** Who makes a call. */
 
-import { NOBODY, OPERATOR, type Caller as UserId } from "../../../core/kv/auth/model.js";
-import type { Clock } from "../../../core/ports/clock.js";
+import { NOBODY, OPERATOR, type Caller as UserId } from "../../../core/kv/auth/model.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
 
 export type Identity = {
   /** For the checks of `kv/auth/rights.ts`, and for `Server.submit`. */

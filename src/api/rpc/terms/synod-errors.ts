@@ -1,11 +1,11 @@
 /** Expected errors as gRPC statuses. Each text says what is wrong, what is allowed, and whether a write may have happened. */
 
-import { type AuthErrorKind, isAuthError } from "../../../core/kv/auth/errors.js";
-import { errorText, type KvError, type KvErrorKind } from "../../../core/kv/error.js";
-import type { Obstacle, StoreError } from "../../../core/server/terms/store-error.js";
-import type { Metadata } from "../../../grpc/terms/metadata.js";
-import { GRPC_STATUS, type GrpcStatus } from "../../../grpc/terms/status.js";
-import type { Failure } from "./failure.js";
+import { type AuthErrorKind, isAuthError } from "../../../core/kv/auth/errors.ts";
+import { errorText, type KvError, type KvErrorKind } from "../../../core/kv/error.ts";
+import type { Obstacle, StoreError } from "../../../core/server/terms/store-error.ts";
+import type { Metadata } from "../../../grpc/terms/metadata.ts";
+import { GRPC_STATUS, type GrpcStatus } from "../../../grpc/terms/status.ts";
+import type { Failure } from "./failure.ts";
 
 /** A quota of 0 in a refusal stands for this. */
 const ALARM_RAISED = "An operator has raised the alarm NOSPACE. Nothing was written. `synod alarm disarm` ends it.";

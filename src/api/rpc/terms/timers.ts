@@ -1,5 +1,5 @@
 /** Timers on a server's clock. None of them keeps the process alive. */
-import type { Clock, TimerHandle } from "../../../core/ports/clock.js";
+import type { Clock, TimerHandle } from "../../../core/ports/clock.ts";
 
 export function every(clock: Clock, millis: number, work: () => void): TimerHandle {
   const tick = (): void => {

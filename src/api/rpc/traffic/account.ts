@@ -1,9 +1,9 @@
 /** Counts the calls of one caller on one connection. The connection holds it, so a call costs a few additions and no lookup. */
 
-import type { Tally } from "../../../grpc/terms/service.js";
-import { GRPC_STATUS, type GrpcStatus } from "../../../grpc/terms/status.js";
-import { BYTES_A_CALL, type Counts, type Ledger, type Row } from "./ledger.js";
-import type { Kind } from "./requests.js";
+import type { Tally } from "../../../grpc/terms/service.ts";
+import { GRPC_STATUS, type GrpcStatus } from "../../../grpc/terms/status.ts";
+import { BYTES_A_CALL, type Counts, type Ledger, type Row } from "./ledger.ts";
+import type { Kind } from "./requests.ts";
 
 /** After losing its row, an account adds this many calls to `others` before it takes a new one. Thousands of callers then cost no more. */
 const CALLS_WITHOUT_ROW = 16;

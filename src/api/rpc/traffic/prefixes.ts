@@ -2,15 +2,15 @@
  * Counts requests by the folder of their key, but only while somebody looks, because each costs a lookup. Under load it takes a sample,
  * so that looking does not add to the load.
  */
-import { byteString } from "../../../base/bytes.js";
-import { folderLength } from "../../../base/folders.js";
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import type { Clock } from "../../../core/ports/clock.js";
-import type { Tally } from "../../../grpc/terms/service.js";
-import type { GrpcStatus } from "../../../grpc/terms/status.js";
-import { type Account, addCall, isRefusal } from "./account.js";
-import { Ledger } from "./ledger.js";
-import { type Kind, keyOf, type MethodKind } from "./requests.js";
+import { byteString } from "../../../base/bytes.ts";
+import { folderLength } from "../../../base/folders.ts";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
+import type { Tally } from "../../../grpc/terms/service.ts";
+import type { GrpcStatus } from "../../../grpc/terms/status.ts";
+import { type Account, addCall, isRefusal } from "./account.ts";
+import { Ledger } from "./ledger.ts";
+import { type Kind, keyOf, type MethodKind } from "./requests.ts";
 
 /** So many requests are all counted after each look. */
 export const EXACT_CALLS = 1000;

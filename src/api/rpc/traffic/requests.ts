@@ -1,9 +1,9 @@
 /** Whether a request reads or writes, and which key: a glance at its bytes before any handler has checked them. It must never throw. */
 import type { DescMethod } from "@bufbuild/protobuf";
-import { EMPTY_BYTES, MalformedBytes } from "../../../base/bytes.js";
-import { bytesTag, FieldReader } from "../../../base/field-reader.js";
-import { KV } from "../../gen/etcd/rpc_pb.js";
-import { KeyValueStore } from "../../gen/keyvaluestore_pb.js";
+import { EMPTY_BYTES, MalformedBytes } from "../../../base/bytes.ts";
+import { bytesTag, FieldReader } from "../../../base/field-reader.ts";
+import { KV } from "../../gen/etcd/rpc_pb.ts";
+import { KeyValueStore } from "../../gen/keyvaluestore_pb.ts";
 
 /** `other`: leases, locks, logins, status and all else. */
 export type Kind = "read" | "write" | "other";

@@ -1,12 +1,12 @@
 /** Who loads this server: the gate reports each call, and the connection reports its answer. Nothing here is replicated. */
 
-import type { Clock } from "../../../core/ports/clock.js";
-import type { Responder, ServerStream } from "../../../grpc/terms/service.js";
-import { perServer } from "../per-server.js";
-import { Account } from "./account.js";
-import { Ledger } from "./ledger.js";
-import { Prefixes, Sampled } from "./prefixes.js";
-import { kindOfTxn, type MethodKind } from "./requests.js";
+import type { Clock } from "../../../core/ports/clock.ts";
+import type { Responder, ServerStream } from "../../../grpc/terms/service.ts";
+import { perServer } from "../per-server.ts";
+import { Account } from "./account.ts";
+import { Ledger } from "./ledger.ts";
+import { Prefixes, Sampled } from "./prefixes.ts";
+import { kindOfTxn, type MethodKind } from "./requests.ts";
 
 /** The unary calls of one method. `user` is empty for a caller without one. */
 export type CountCall = (message: Uint8Array, responder: Responder, stream: number, user: string) => void;

@@ -3,13 +3,13 @@
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import type { MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { leaseId, revision } from "../../../core/kv/model.js";
-import { Watcher } from "../../../core/server/watch/watcher.js";
-import { callUnary, StoreBackend } from "../../etcd/testing/store-backend.js";
-import { Clients } from "../../gen/clients_pb.js";
-import { noteLeaseUser } from "../../rpc/lease-users.js";
-import { handlersOf } from "../../testing/handlers.js";
-import { clientsService } from "./clients-service.js";
+import { leaseId, revision } from "../../../core/kv/model.ts";
+import { Watcher } from "../../../core/server/watch/watcher.ts";
+import { callUnary, StoreBackend } from "../../etcd/testing/store-backend.ts";
+import { Clients } from "../../gen/clients_pb.ts";
+import { noteLeaseUser } from "../../rpc/lease-users.ts";
+import { handlersOf } from "../../testing/handlers.ts";
+import { clientsService } from "./clients-service.ts";
 
 const { list, findLeases } = Clients.method;
 const bytes = (text: string): Uint8Array => Buffer.from(text, "latin1");

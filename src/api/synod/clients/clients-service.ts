@@ -3,21 +3,21 @@
  * requests: there may be a million of each.
  */
 
-import { concatBytes } from "../../../base/bytes.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { Clients } from "../../gen/clients_pb.js";
-import type { RawHandler } from "../../rpc/calls.js";
-import { leaseUsers } from "../../rpc/lease-users.js";
-import { decodeOr, encode } from "../../rpc/messages.js";
-import type { Clocked } from "../../rpc/per-server.js";
-import { NAME_BYTES_MAX } from "../../rpc/request-bounds.js";
-import { type Rpc, raw } from "../../rpc/rpc.js";
-import { turnsOf } from "../../rpc/turns.js";
-import { Pattern } from "../keyspace/contains.js";
-import { findCall } from "./find-call.js";
-import { type LeaseBackend, LeaseList } from "./lease-list.js";
-import { trafficCall } from "./traffic-call.js";
-import { type WatchBackend, watchList } from "./watch-list.js";
+import { concatBytes } from "../../../base/bytes.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import { Clients } from "../../gen/clients_pb.ts";
+import type { RawHandler } from "../../rpc/calls.ts";
+import { leaseUsers } from "../../rpc/lease-users.ts";
+import { decodeOr, encode } from "../../rpc/messages.ts";
+import type { Clocked } from "../../rpc/per-server.ts";
+import { NAME_BYTES_MAX } from "../../rpc/request-bounds.ts";
+import { type Rpc, raw } from "../../rpc/rpc.ts";
+import { turnsOf } from "../../rpc/turns.ts";
+import { Pattern } from "../keyspace/contains.ts";
+import { findCall } from "./find-call.ts";
+import { type LeaseBackend, LeaseList } from "./lease-list.ts";
+import { trafficCall } from "./traffic-call.ts";
+import { type WatchBackend, watchList } from "./watch-list.ts";
 
 export function clientsService(server: LeaseBackend & WatchBackend & Clocked): readonly Rpc[] {
   const { list } = Clients.method;

@@ -1,14 +1,14 @@
 /** The call FindLeases. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { leaseId, NO_LEASE } from "../../../core/kv/model.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { Clients, type FindLeasesResponseSchema } from "../../gen/clients_pb.js";
-import type { Clocked } from "../../rpc/per-server.js";
-import { checkName } from "../../rpc/request-bounds.js";
-import { cold, type Rpc } from "../../rpc/rpc.js";
-import { Refusal } from "../../rpc/terms/etcd-errors.js";
-import { turnsOf } from "../../rpc/turns.js";
-import { LeaseSearch, type SearchedStore } from "./lease-search.js";
+import { leaseId, NO_LEASE } from "../../../core/kv/model.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import { Clients, type FindLeasesResponseSchema } from "../../gen/clients_pb.ts";
+import type { Clocked } from "../../rpc/per-server.ts";
+import { checkName } from "../../rpc/request-bounds.ts";
+import { cold, type Rpc } from "../../rpc/rpc.ts";
+import { Refusal } from "../../rpc/terms/etcd-errors.ts";
+import { turnsOf } from "../../rpc/turns.ts";
+import { LeaseSearch, type SearchedStore } from "./lease-search.ts";
 
 const ENDED = { status: GRPC_STATUS.ABORTED, text: "The lease at which the search was to go on has ended." };
 

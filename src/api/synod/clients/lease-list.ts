@@ -4,17 +4,17 @@
  */
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { byteString } from "../../../base/bytes.js";
-import { SHORT_SLICE_UNITS } from "../../../base/slices.js";
-import type { KvStore, RangeScan } from "../../../core/kv/kv-store.js";
-import type { Lease } from "../../../core/kv/leases/lease-table.js";
-import { type Found, leaseId, NO_LEASE, prefixEnd } from "../../../core/kv/model.js";
-import type { Server } from "../../../core/server/server.js";
-import { type LeaseEntrySchema, ListClientsResponseSchema, type LockClaimSchema } from "../../gen/clients_pb.js";
-import { encode } from "../../rpc/messages.js";
-import type { Pattern } from "../keyspace/contains.js";
-import { cut } from "./cut.js";
-import { beginningHas, keysOf, lockPrefixOf, SEARCHED_KEYS_MAX } from "./lease-keys.js";
+import { byteString } from "../../../base/bytes.ts";
+import { SHORT_SLICE_UNITS } from "../../../base/slices.ts";
+import type { KvStore, RangeScan } from "../../../core/kv/kv-store.ts";
+import type { Lease } from "../../../core/kv/leases/lease-table.ts";
+import { type Found, leaseId, NO_LEASE, prefixEnd } from "../../../core/kv/model.ts";
+import type { Server } from "../../../core/server/server.ts";
+import { type LeaseEntrySchema, ListClientsResponseSchema, type LockClaimSchema } from "../../gen/clients_pb.ts";
+import { encode } from "../../rpc/messages.ts";
+import type { Pattern } from "../keyspace/contains.ts";
+import { cut } from "./cut.ts";
+import { beginningHas, keysOf, lockPrefixOf, SEARCHED_KEYS_MAX } from "./lease-keys.ts";
 
 const LEASES_MAX = 100;
 /** The most leases that are scanned for locks. */

@@ -1,11 +1,11 @@
 /** One page of a search through the leases, in the order of their grants, made in slices. */
-import { SHORT_SLICE_UNITS } from "../../../base/slices.js";
-import { utf8Decode } from "../../../base/utf8.js";
-import type { KvStore } from "../../../core/kv/kv-store.js";
-import type { Lease, LeaseImage } from "../../../core/kv/leases/lease-table.js";
-import { newFound } from "../../../core/kv/model.js";
-import { Pattern } from "../keyspace/contains.js";
-import { beginningHas, keysOf, lockPrefixOf, SEARCHED_KEYS_MAX } from "./lease-keys.js";
+import { SHORT_SLICE_UNITS } from "../../../base/slices.ts";
+import { utf8Decode } from "../../../base/utf8.ts";
+import type { KvStore } from "../../../core/kv/kv-store.ts";
+import type { Lease, LeaseImage } from "../../../core/kv/leases/lease-table.ts";
+import { newFound } from "../../../core/kv/model.ts";
+import { Pattern } from "../keyspace/contains.ts";
+import { beginningHas, keysOf, lockPrefixOf, SEARCHED_KEYS_MAX } from "./lease-keys.ts";
 
 const FOUND_MAX = 100;
 /** The work of one call: about 25 ms, which a page may ask for every second. A lease with one short key takes two units. */

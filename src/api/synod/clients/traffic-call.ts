@@ -1,14 +1,14 @@
 /** The call Traffic: this server's counts by caller or by prefix. Its client makes rates of two answers. */
-import { DEPTH_MAX } from "../../../base/folders.js";
-import { utf8Encode } from "../../../base/utf8.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { Clients } from "../../gen/clients_pb.js";
-import type { Clocked } from "../../rpc/per-server.js";
-import { cold, type Rpc } from "../../rpc/rpc.js";
-import { refuseIf } from "../../rpc/terms/etcd-errors.js";
-import { Account, USER } from "../../rpc/traffic/account.js";
-import type { Counts } from "../../rpc/traffic/ledger.js";
-import { trafficOf } from "../../rpc/traffic/traffic.js";
+import { DEPTH_MAX } from "../../../base/folders.ts";
+import { utf8Encode } from "../../../base/utf8.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import { Clients } from "../../gen/clients_pb.ts";
+import type { Clocked } from "../../rpc/per-server.ts";
+import { cold, type Rpc } from "../../rpc/rpc.ts";
+import { refuseIf } from "../../rpc/terms/etcd-errors.ts";
+import { Account, USER } from "../../rpc/traffic/account.ts";
+import type { Counts } from "../../rpc/traffic/ledger.ts";
+import { trafficOf } from "../../rpc/traffic/traffic.ts";
 
 const KEEP_MS_MIN = 10_000;
 const KEEP_MS_MAX = 600_000;

@@ -1,11 +1,11 @@
 /** The watches at this server, those that lag first. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { utf8Encode } from "../../../base/utf8.js";
-import type { Server } from "../../../core/server/server.js";
-import type { Watcher } from "../../../core/server/watch/watcher.js";
-import type { ListClientsResponseSchema, WatchEntrySchema } from "../../gen/clients_pb.js";
-import type { Pattern } from "../keyspace/contains.js";
-import { BYTES_SHOWN, cut } from "./cut.js";
+import { utf8Encode } from "../../../base/utf8.ts";
+import type { Server } from "../../../core/server/server.ts";
+import type { Watcher } from "../../../core/server/watch/watcher.ts";
+import type { ListClientsResponseSchema, WatchEntrySchema } from "../../gen/clients_pb.ts";
+import type { Pattern } from "../keyspace/contains.ts";
+import { BYTES_SHOWN, cut } from "./cut.ts";
 
 const WATCHES_MAX = 100;
 /** The most watchers scanned for lagging ones: about a millisecond of work, and a few with a search. */

@@ -2,7 +2,7 @@
  * Whether a key contains a text. It reads the store's own bytes in place, each of them once: a search looks at millions of keys, and neither a
  * key nor a text may make that slow (Knuth, Morris and Pratt, Fast Pattern Matching in Strings, 1977).
  */
-import { utf8Decode, utf8Encode } from "../../../base/utf8.js";
+import { utf8Decode, utf8Encode } from "../../../base/utf8.ts";
 
 export class Pattern {
   private readonly given: BytePattern;

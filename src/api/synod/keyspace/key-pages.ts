@@ -3,11 +3,11 @@
  * where the next one begins. The subclass defines the entries.
  */
 
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import type { Ranges } from "../../../core/kv/auth/ranges.js";
-import type { KeyWalk, KvStore } from "../../../core/kv/kv-store.js";
-import type { KeyEntry } from "../../gen/keyspace_pb.js";
-import { walkWithin } from "./walk-within.js";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import type { Ranges } from "../../../core/kv/auth/ranges.ts";
+import type { KeyWalk, KvStore } from "../../../core/kv/kv-store.ts";
+import type { KeyEntry } from "../../gen/keyspace_pb.ts";
+import { walkWithin } from "./walk-within.ts";
 
 /** An entry of an answer. */
 export type Entry = Omit<KeyEntry, "$typeName" | "$unknown">;

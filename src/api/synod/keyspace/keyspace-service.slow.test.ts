@@ -7,16 +7,16 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { ALL_KEYS } from "../../../core/kv/auth/ranges.js";
-import { leaseId } from "../../../core/kv/model.js";
-import { StoreError } from "../../../core/server/terms/store-error.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { callBytes, callUnary, StoreBackend } from "../../etcd/testing/store-backend.js";
-import { type KeyEntry, Keyspace } from "../../gen/keyspace_pb.js";
-import { handlersOf } from "../../testing/handlers.js";
-import { keyspaceService } from "./keyspace-service.js";
-import { FOLDER_KEYS_MAX } from "./prefix-page.js";
-import { SearchPage } from "./search-page.js";
+import { ALL_KEYS } from "../../../core/kv/auth/ranges.ts";
+import { leaseId } from "../../../core/kv/model.ts";
+import { StoreError } from "../../../core/server/terms/store-error.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import { callBytes, callUnary, StoreBackend } from "../../etcd/testing/store-backend.ts";
+import { type KeyEntry, Keyspace } from "../../gen/keyspace_pb.ts";
+import { handlersOf } from "../../testing/handlers.ts";
+import { keyspaceService } from "./keyspace-service.ts";
+import { FOLDER_KEYS_MAX } from "./prefix-page.ts";
+import { SearchPage } from "./search-page.ts";
 
 const { listPrefix, findKeys, history, usage } = Keyspace.method;
 const times = { spanOf: (revision: number) => ({ afterMs: revision * 1000, beforeMs: revision * 1000 + 999 }) };

@@ -4,24 +4,24 @@
  */
 
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import type { Ranges } from "../../../core/kv/auth/ranges.js";
-import type { Keys } from "../../../core/kv/auth/rights.js";
-import type { ReadWaiter } from "../../../core/server/requests/reads.js";
-import type { Server } from "../../../core/server/server.js";
-import type { StoreError } from "../../../core/server/terms/store-error.js";
-import { Keyspace } from "../../gen/keyspace_pb.js";
-import { numberOf } from "../../rpc/messages.js";
-import { checkName } from "../../rpc/request-bounds.js";
-import { cold, type Rpc } from "../../rpc/rpc.js";
-import { Refusal } from "../../rpc/terms/etcd-errors.js";
-import { ofStoreError } from "../../rpc/terms/synod-errors.js";
-import { turnsOf } from "../../rpc/turns.js";
-import type { KeyPage } from "./key-pages.js";
-import { PrefixPage } from "./prefix-page.js";
-import type { RevisionTimes } from "./revision-times.js";
-import { SearchPage } from "./search-page.js";
-import { UsagePage } from "./usage-page.js";
-import { readVersions } from "./versions.js";
+import type { Ranges } from "../../../core/kv/auth/ranges.ts";
+import type { Keys } from "../../../core/kv/auth/rights.ts";
+import type { ReadWaiter } from "../../../core/server/requests/reads.ts";
+import type { Server } from "../../../core/server/server.ts";
+import type { StoreError } from "../../../core/server/terms/store-error.ts";
+import { Keyspace } from "../../gen/keyspace_pb.ts";
+import { numberOf } from "../../rpc/messages.ts";
+import { checkName } from "../../rpc/request-bounds.ts";
+import { cold, type Rpc } from "../../rpc/rpc.ts";
+import { Refusal } from "../../rpc/terms/etcd-errors.ts";
+import { ofStoreError } from "../../rpc/terms/synod-errors.ts";
+import { turnsOf } from "../../rpc/turns.ts";
+import type { KeyPage } from "./key-pages.ts";
+import { PrefixPage } from "./prefix-page.ts";
+import type { RevisionTimes } from "./revision-times.ts";
+import { SearchPage } from "./search-page.ts";
+import { UsagePage } from "./usage-page.ts";
+import { readVersions } from "./versions.ts";
 
 /** How long a quorum may take to confirm that this server's state is current. */
 const CONFIRM_MICROS_MAX = 1_000_000;

@@ -2,10 +2,10 @@
  * Lists the children of a prefix like a directory: a key without a further "/" is its own entry, and the others are grouped by folder.
  * A very large folder is only partly counted, and the walk skips the rest of it.
  */
-import { hasPrefix } from "../../../base/compare-bytes.js";
-import type { KeyWalk } from "../../../core/kv/kv-store.js";
-import { FIRST_KEY, prefixEnd } from "../../../core/kv/model.js";
-import { entryOf, KeyPage, keyOf, type PageOptions } from "./key-pages.js";
+import { hasPrefix } from "../../../base/compare-bytes.ts";
+import type { KeyWalk } from "../../../core/kv/kv-store.ts";
+import { FIRST_KEY, prefixEnd } from "../../../core/kv/model.ts";
+import { entryOf, KeyPage, keyOf, type PageOptions } from "./key-pages.ts";
 
 const SLASH = 0x2f;
 /** Counted at most for one folder. */

@@ -1,7 +1,7 @@
 /** Estimating the time of a write from the notes of (revision, wall clock), also after long pauses and after very many notes. */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { noteTimes, RevisionTimes } from "./revision-times.js";
+import { noteTimes, RevisionTimes } from "./revision-times.ts";
 
 /** A server in which each slot makes one revision. `look` fires its timer at a time, with that much applied and known to be decided. */
 function watched() {

@@ -3,11 +3,11 @@
  * clock. The notes are not part of the replicated state, and end with the process. Old ones get further apart.
  */
 
-import { partitionPoint } from "../../../base/arrays.js";
-import { Samples } from "../../../base/samples.js";
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import type { Server } from "../../../core/server/server.js";
-import { every } from "../../rpc/terms/timers.js";
+import { partitionPoint } from "../../../base/arrays.ts";
+import { Samples } from "../../../base/samples.ts";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import type { Server } from "../../../core/server/server.ts";
+import { every } from "../../rpc/terms/timers.ts";
 
 const NOTE_EVERY_MS = 1000;
 /** A time may be vague by this share of its age, so the last hour is exact. A year of continuous writes then leaves about 28,000 notes. */

@@ -1,9 +1,9 @@
 /** Sums up the keys below a prefix by folder. A folder may go on in a later entry or page, so the client adds up entries of one name. */
-import { equalBytes } from "../../../base/bytes.js";
-import { folderLength } from "../../../base/folders.js";
-import type { KeyWalk } from "../../../core/kv/kv-store.js";
-import { FIRST_KEY, prefixEnd } from "../../../core/kv/model.js";
-import { KeyPage, type PageOptions } from "./key-pages.js";
+import { equalBytes } from "../../../base/bytes.ts";
+import { folderLength } from "../../../base/folders.ts";
+import type { KeyWalk } from "../../../core/kv/kv-store.ts";
+import { FIRST_KEY, prefixEnd } from "../../../core/kv/model.ts";
+import { KeyPage, type PageOptions } from "./key-pages.ts";
 
 type Folder = { readonly name: Uint8Array; keys: number; keyBytes: number; valueBytes: number };
 

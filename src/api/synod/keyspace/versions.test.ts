@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Store } from "../../../core/kv/store.js";
-import { bytes, put, run } from "../../../core/kv/testing/kit.js";
-import { readVersions } from "./versions.js";
+import { Store } from "../../../core/kv/store.ts";
+import { bytes, put, run } from "../../../core/kv/testing/kit.ts";
+import { readVersions } from "./versions.ts";
 
 test("the versions of an answer keep their values when later writes reuse the store's memory", () => {
   const store = Store.empty();

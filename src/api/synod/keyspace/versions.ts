@@ -1,8 +1,8 @@
 /** The versions of one key for an answer: bounded by their number and by their bytes, so that a key with large values takes several answers. */
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import type { KvStore } from "../../../core/kv/kv-store.js";
-import type { HistoryResponse, KeyVersion } from "../../gen/keyspace_pb.js";
-import type { RevisionTimes } from "./revision-times.js";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import type { KvStore } from "../../../core/kv/kv-store.ts";
+import type { HistoryResponse, KeyVersion } from "../../gen/keyspace_pb.ts";
+import type { RevisionTimes } from "./revision-times.ts";
 
 const VERSIONS_MAX = 100;
 /** Above it an answer ends, with one version at least: clients of gRPC take 4 MiB unless told otherwise. */

@@ -1,8 +1,8 @@
 /** A walk over those keys of a range that a caller may read. It jumps over the others, so they cost no time either. */
-import { compareBytes } from "../../../base/bytes.js";
-import type { KeyRange, Ranges } from "../../../core/kv/auth/ranges.js";
-import type { KeyWalk, KvStore } from "../../../core/kv/kv-store.js";
-import { isOpenEnd } from "../../../core/kv/model.js";
+import { compareBytes } from "../../../base/bytes.ts";
+import type { KeyRange, Ranges } from "../../../core/kv/auth/ranges.ts";
+import type { KeyWalk, KvStore } from "../../../core/kv/kv-store.ts";
+import { isOpenEnd } from "../../../core/kv/model.ts";
 
 export function walkWithin(store: KvStore, readable: Ranges, wanted: KeyRange): KeyWalk {
   const parts = readable

@@ -1,7 +1,7 @@
 /** The answer to Happenings: what happened at this server, in sentences. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { Server } from "../../../core/server/server.js";
-import type { HappeningsRequest, HappeningsResponseSchema } from "../../gen/recording_pb.js";
+import type { Server } from "../../../core/server/server.ts";
+import type { HappeningsRequest, HappeningsResponseSchema } from "../../gen/recording_pb.ts";
 
 export function chronicle(
   { happenings }: Pick<Server, "happenings">,

@@ -1,8 +1,8 @@
 /** The answer to Observe: how many requests this server answered, and how fast. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { Piece } from "../../../core/server/meters/piece-ring.js";
-import type { Server } from "../../../core/server/server.js";
-import type { ObserveRequest, ObserveResponseSchema } from "../../gen/recording_pb.js";
+import type { Piece } from "../../../core/server/meters/piece-ring.ts";
+import type { Server } from "../../../core/server/server.ts";
+import type { ObserveRequest, ObserveResponseSchema } from "../../gen/recording_pb.ts";
 
 export function observation(server: Pick<Server, "observe">, { after }: ObserveRequest): MessageInitShape<typeof ObserveResponseSchema> {
   const { pieces, gaps, newest, waiting, waitingMs } = server.observe(Number(after));

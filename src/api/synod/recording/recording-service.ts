@@ -3,12 +3,12 @@
  * folder has the answer to each.
  */
 
-import type { Server } from "../../../core/server/server.js";
-import { Recording } from "../../gen/recording_pb.js";
-import { cold, type Rpc } from "../../rpc/rpc.js";
-import { chronicle } from "./chronicle.js";
-import { observation } from "./observation.js";
-import { tracing } from "./tracing.js";
+import type { Server } from "../../../core/server/server.ts";
+import { Recording } from "../../gen/recording_pb.ts";
+import { cold, type Rpc } from "../../rpc/rpc.ts";
+import { chronicle } from "./chronicle.ts";
+import { observation } from "./observation.ts";
+import { tracing } from "./tracing.ts";
 
 export function recordingService(server: Pick<Server, "observe" | "recorder" | "happenings" | "identity">): readonly Rpc[] {
   return [

@@ -1,9 +1,9 @@
 /** The answer to Trace: the moments of one slot or one election, as this server saw them. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { Subject } from "../../../core/server/recording/recorder.js";
-import type { Server } from "../../../core/server/server.js";
-import { SLOTS_END, slot } from "../../../paxos/terms/ids.js";
-import type { TraceRequest, TraceResponseSchema } from "../../gen/recording_pb.js";
+import type { Subject } from "../../../core/server/recording/recorder.ts";
+import type { Server } from "../../../core/server/server.ts";
+import { SLOTS_END, slot } from "../../../paxos/terms/ids.ts";
+import type { TraceRequest, TraceResponseSchema } from "../../gen/recording_pb.ts";
 
 export function tracing(
   { recorder, identity }: Pick<Server, "recorder" | "identity">,

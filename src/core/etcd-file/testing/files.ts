@@ -1,11 +1,11 @@
 /** Databases in memory, for tests. */
-import { concatBytes } from "../../../base/bytes.js";
-import type { KvStore } from "../../kv/kv-store.js";
-import type { Entry } from "../bolt-format.js";
-import { BoltReader } from "../bolt-reader.js";
-import { itemOf, measureBolt, writeBolt } from "../bolt-writer.js";
-import { exportStore } from "../export.js";
-import { type Imported, importStore } from "../import.js";
+import { concatBytes } from "../../../base/bytes.ts";
+import type { KvStore } from "../../kv/kv-store.ts";
+import type { Entry } from "../bolt-format.ts";
+import { BoltReader } from "../bolt-reader.ts";
+import { itemOf, measureBolt, writeBolt } from "../bolt-writer.ts";
+import { exportStore } from "../export.ts";
+import { type Imported, importStore } from "../import.ts";
 
 function resultOf<T>(work: Generator<undefined, T>, between: () => void): T {
   let step = work.next();

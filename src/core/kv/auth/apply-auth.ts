@@ -1,15 +1,15 @@
 /** The changes of users, roles and tokens, with etcd's rules and in the order of its checks. `rights.ts` has let the caller pass. */
-import { unreachable } from "../../../base/assert.js";
-import { compareBytes, EMPTY_BYTES, equalBytes } from "../../../base/bytes.js";
-import { type KvErrorKind, kvError } from "../error.js";
-import { revision } from "../model.js";
-import type { SlotRules } from "../old-rules.js";
-import { type ApplyContext, refusal } from "../operations/context.js";
-import type { Reply } from "../operations/reply.js";
-import type { Auth, AuthTable } from "./auth-table.js";
-import { compareNames } from "./listing.js";
-import { AUTH_BYTES_MAX, type AuthChange, type Caller, type Permission, ROOT, type Role, type User } from "./model.js";
-import { isValidRange } from "./ranges.js";
+import { unreachable } from "../../../base/assert.ts";
+import { compareBytes, EMPTY_BYTES, equalBytes } from "../../../base/bytes.ts";
+import { type KvErrorKind, kvError } from "../error.ts";
+import { revision } from "../model.ts";
+import type { SlotRules } from "../old-rules.ts";
+import { type ApplyContext, refusal } from "../operations/context.ts";
+import type { Reply } from "../operations/reply.ts";
+import type { Auth, AuthTable } from "./auth-table.ts";
+import { compareNames } from "./listing.ts";
+import { AUTH_BYTES_MAX, type AuthChange, type Caller, type Permission, ROOT, type Role, type User } from "./model.ts";
+import { isValidRange } from "./ranges.ts";
 
 type Change<Kind> = Extract<AuthChange, { readonly kind: Kind }>;
 /** A refusal, or undefined if the change was made. */

@@ -1,8 +1,8 @@
 /** Holds users, roles and tokens, their share of the state hash, and each role's merged ranges. The rules are in `apply-auth.ts`. */
-import { ByteWriter, MalformedBytes } from "../../../base/bytes.js";
-import { surplusOf } from "../surplus.js";
-import { HASH_SEED, HashSum, ItemHasher } from "../versions/state-hash.js";
-import { type AuthItem, writeItem } from "./codec.js";
+import { ByteWriter, MalformedBytes } from "../../../base/bytes.ts";
+import { surplusOf } from "../surplus.ts";
+import { HASH_SEED, HashSum, ItemHasher } from "../versions/state-hash.ts";
+import { type AuthItem, writeItem } from "./codec.ts";
 import {
   type AppliedChange,
   AUTH_ITEM_BYTES,
@@ -18,8 +18,8 @@ import {
   TOKENS_MAX,
   type Token,
   type User,
-} from "./model.js";
-import { type RoleRanges, rangesOfRole } from "./ranges.js";
+} from "./model.ts";
+import { type RoleRanges, rangesOfRole } from "./ranges.ts";
 
 /** The memory that a user, a role, a granted role or a permission may take beyond what it counts in `sum`, merged ranges included. */
 const ITEM_HEAP_BYTES = 448;

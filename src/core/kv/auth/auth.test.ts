@@ -1,17 +1,17 @@
 /** The changes of users as tables of etcd's outcomes; tokens; and what snapshots, listings and old levels make of them. */
 import { deepEqual, equal, notEqual, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { MalformedBytes } from "../../../base/bytes.js";
-import { LEVEL_MIN } from "../../../base/levels.js";
-import { SLOW } from "../../../base/testing/run-settings.js";
-import type { KvStore } from "../kv-store.js";
-import type { Command } from "../operations/command.js";
-import { Store } from "../store.js";
-import { bytes, chunksOf, DEAF, restoreFrom } from "../testing/kit.js";
-import { addUser, idOf, manage, outcomeOf, permit, runAs, signedPayload, storeWith } from "../testing/users.js";
-import { AuthTable } from "./auth-table.js";
-import { listingProblem, listUsers, onlyRoot } from "./listing.js";
-import { AUTH_BYTES_MAX, type AuthChange, FIRST_USER, NOBODY, OPERATOR, SERVER, TOKENS_A_USER_MAX } from "./model.js";
+import { MalformedBytes } from "../../../base/bytes.ts";
+import { LEVEL_MIN } from "../../../base/levels.ts";
+import { SLOW } from "../../../base/testing/run-settings.ts";
+import type { KvStore } from "../kv-store.ts";
+import type { Command } from "../operations/command.ts";
+import { Store } from "../store.ts";
+import { bytes, chunksOf, DEAF, restoreFrom } from "../testing/kit.ts";
+import { addUser, idOf, manage, outcomeOf, permit, runAs, signedPayload, storeWith } from "../testing/users.ts";
+import { AuthTable } from "./auth-table.ts";
+import { listingProblem, listUsers, onlyRoot } from "./listing.ts";
+import { AUTH_BYTES_MAX, type AuthChange, FIRST_USER, NOBODY, OPERATOR, SERVER, TOKENS_A_USER_MAX } from "./model.ts";
 
 const grant = (role: string, ...permission: Parameters<typeof permit>): AuthChange => ({
   kind: "grantPermission",

@@ -1,8 +1,8 @@
 /** The bytes of changes, as commands have them, and of users, roles and tokens, as snapshots and the state hash have them. */
-import { unreachable } from "../../../base/assert.js";
-import { type ByteReader, type ByteWriter, EMPTY_BYTES } from "../../../base/bytes.js";
-import { pick } from "../operations/operation-codec.js";
-import type { AuthChange, Caller, Permission, Role, Token, User } from "./model.js";
+import { unreachable } from "../../../base/assert.ts";
+import { type ByteReader, type ByteWriter, EMPTY_BYTES } from "../../../base/bytes.ts";
+import { pick } from "../operations/operation-codec.ts";
+import type { AuthChange, Caller, Permission, Role, Token, User } from "./model.ts";
 
 /** Position is the number in the codec: only add at the end. */
 const CHANGES: readonly AuthChange["kind"][] = [

@@ -1,8 +1,8 @@
 /** Users and roles on their way from and to other systems. */
-import { assert } from "../../../base/assert.js";
-import { compareBytes } from "../../../base/bytes.js";
-import type { Auth, AuthTable } from "./auth-table.js";
-import { type Caller, ROOT, type UserListing } from "./model.js";
+import { assert } from "../../../base/assert.ts";
+import { compareBytes } from "../../../base/bytes.ts";
+import type { Auth, AuthTable } from "./auth-table.ts";
+import { type Caller, ROOT, type UserListing } from "./model.ts";
 
 /** Orders names by their UTF-8 bytes, as etcd does. Strings compare by UTF-16, which puts emoji before some letters. */
 export function compareNames(a: string, b: string): number {

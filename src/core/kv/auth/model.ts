@@ -1,5 +1,5 @@
 /** Users, roles and tokens as plain values, which are never changed in place, and the commands on them (PROTOCOL §5.5). */
-import type { Brand } from "../../../base/brand.js";
+import type { Brand } from "../../../base/brand.ts";
 
 /** Who asks: one of the four below, or a user by an id that is never given twice. */
 export type Caller = Brand<number, "Caller">;

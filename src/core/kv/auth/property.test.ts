@@ -1,19 +1,19 @@
 /** Random callers, commands and changes of users against the reference model, with snapshots on the way; and damaged commands. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { Model } from "../../../../sim/model/model.js";
-import { MalformedBytes } from "../../../base/bytes.js";
-import { LEVEL_MAX } from "../../../base/levels.js";
-import { nextChance, nextInt, type Prng, seedPrng } from "../../../base/prng.js";
-import { SLOW } from "../../../base/testing/run-settings.js";
-import type { KvStore } from "../kv-store.js";
-import { type Command, checkBatch, decodeCommand, encodeSigned, readSignature, type Signature } from "../operations/command.js";
-import { Store } from "../store.js";
-import { randomCommand, randomRange } from "../testing/generate.js";
-import { chunksOf, DEAF, Recorder, restoreFrom, unlisted } from "../testing/kit.js";
-import { outcomeOf, permit, randomChange, signedPayload, storeWith } from "../testing/users.js";
-import { type Caller, NOBODY, OPERATOR, SERVER } from "./model.js";
-import { checkRange } from "./rights.js";
+import { Model } from "../../../../sim/model/model.ts";
+import { MalformedBytes } from "../../../base/bytes.ts";
+import { LEVEL_MAX } from "../../../base/levels.ts";
+import { nextChance, nextInt, type Prng, seedPrng } from "../../../base/prng.ts";
+import { SLOW } from "../../../base/testing/run-settings.ts";
+import type { KvStore } from "../kv-store.ts";
+import { type Command, checkBatch, decodeCommand, encodeSigned, readSignature, type Signature } from "../operations/command.ts";
+import { Store } from "../store.ts";
+import { randomCommand, randomRange } from "../testing/generate.ts";
+import { chunksOf, DEAF, Recorder, restoreFrom, unlisted } from "../testing/kit.ts";
+import { outcomeOf, permit, randomChange, signedPayload, storeWith } from "../testing/users.ts";
+import { type Caller, NOBODY, OPERATOR, SERVER } from "./model.ts";
+import { checkRange } from "./rights.ts";
 
 const LIMITS = { sessions: 4, replies: 1000, replyBytes: 1e9 };
 

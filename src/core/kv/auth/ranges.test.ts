@@ -1,15 +1,15 @@
 /** The check of rights against a plain model: users with many small roles, whose ranges overlap, touch, and leave gaps of one key. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { nextInt, type Prng, seedPrng } from "../../../base/prng.js";
-import { SEED } from "../../../base/testing/run-settings.js";
-import { bytes } from "../testing/kit.js";
-import { permit } from "../testing/users.js";
-import { AuthTable } from "./auth-table.js";
-import { loadUsers } from "./listing.js";
-import { type Access, FIRST_USER } from "./model.js";
-import { covers } from "./ranges.js";
-import { checkRange, readableBy } from "./rights.js";
+import { nextInt, type Prng, seedPrng } from "../../../base/prng.ts";
+import { SEED } from "../../../base/testing/run-settings.ts";
+import { bytes } from "../testing/kit.ts";
+import { permit } from "../testing/users.ts";
+import { AuthTable } from "./auth-table.ts";
+import { loadUsers } from "./listing.ts";
+import { type Access, FIRST_USER } from "./model.ts";
+import { covers } from "./ranges.ts";
+import { checkRange, readableBy } from "./rights.ts";
 
 /** Ascending, with keys that follow each other directly. Each stands for all keys up to the next, or for itself if that follows it. */
 const KEYS = ["\0", "\0\0", "a", "a\0", "a\0\0", "ab", "ab\0", "b", "b\0", "c", "c\0"];

@@ -1,8 +1,8 @@
 /** The keys that a set of permissions opens, merged so that one binary search answers for any range. */
-import { partitionPoint } from "../../../base/arrays.js";
-import { compareBytes, concatBytes } from "../../../base/bytes.js";
-import { FIRST_KEY, isOpenEnd, OPEN_END, type RangeEnd } from "../model.js";
-import type { Access, Permission, Role } from "./model.js";
+import { partitionPoint } from "../../../base/arrays.ts";
+import { compareBytes, concatBytes } from "../../../base/bytes.ts";
+import { FIRST_KEY, isOpenEnd, OPEN_END, type RangeEnd } from "../model.ts";
+import type { Access, Permission, Role } from "./model.ts";
 
 /** The keys in [key, rangeEnd); OPEN_END for no end. */
 export type KeyRange = { readonly key: Uint8Array; readonly rangeEnd: Uint8Array };

@@ -1,14 +1,14 @@
 /** What each command needs when it is applied: tables of callers and commands, then sessions and their kept replies. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_MAX } from "../../../base/levels.js";
-import type { KvStore } from "../kv-store.js";
-import { type Compare, leaseId, type Operation, type SessionId } from "../model.js";
-import type { Command } from "../operations/command.js";
-import { bytes, chunksOf, Recorder, restoreFrom } from "../testing/kit.js";
-import { addUser, idOf, manage, outcomeOf, permit, runAs, signedPayload, storeWith } from "../testing/users.js";
-import { type Caller, NOBODY, OPERATOR, SERVER, STRANGER } from "./model.js";
-import { checkRange, stampOf } from "./rights.js";
+import { LEVEL_MAX } from "../../../base/levels.ts";
+import type { KvStore } from "../kv-store.ts";
+import { type Compare, leaseId, type Operation, type SessionId } from "../model.ts";
+import type { Command } from "../operations/command.ts";
+import { bytes, chunksOf, Recorder, restoreFrom } from "../testing/kit.ts";
+import { addUser, idOf, manage, outcomeOf, permit, runAs, signedPayload, storeWith } from "../testing/users.ts";
+import { type Caller, NOBODY, OPERATOR, SERVER, STRANGER } from "./model.ts";
+import { checkRange, stampOf } from "./rights.ts";
 
 const [OK, DENIED] = ["ok", "permission-denied"];
 const [OWN, FOREIGN] = [leaseId(1n), leaseId(2n)];

@@ -3,19 +3,19 @@
  * while users are off. None depends on which keys exist, except those of leases.
  */
 
-import { unreachable } from "../../../base/assert.js";
-import { type KvError, kvError } from "../error.js";
-import type { Lease } from "../leases/lease-table.js";
-import type { Listed } from "../model.js";
-import { FIRST_KEY, type LeaseId, NO_LEASE, OPEN_END, type Operation, type OperationResult, type Pair, type RangeEnd } from "../model.js";
-import type { Sliced } from "../operations/budget.js";
-import type { Command } from "../operations/command.js";
-import type { ApplyContext } from "../operations/context.js";
-import type { Reply } from "../operations/reply.js";
-import { eachPair } from "../operations/reply-pairs.js";
-import type { Auth } from "./auth-table.js";
-import { type Access, type Caller, FIRST_USER, NOBODY, ROOT, SERVER, STRANGER } from "./model.js";
-import { ALL_KEYS, covers, coverTogether, mergeRanges, type Ranges } from "./ranges.js";
+import { unreachable } from "../../../base/assert.ts";
+import { type KvError, kvError } from "../error.ts";
+import type { Lease } from "../leases/lease-table.ts";
+import type { Listed } from "../model.ts";
+import { FIRST_KEY, type LeaseId, NO_LEASE, OPEN_END, type Operation, type OperationResult, type Pair, type RangeEnd } from "../model.ts";
+import type { Sliced } from "../operations/budget.ts";
+import type { Command } from "../operations/command.ts";
+import type { ApplyContext } from "../operations/context.ts";
+import type { Reply } from "../operations/reply.ts";
+import { eachPair } from "../operations/reply-pairs.ts";
+import type { Auth } from "./auth-table.ts";
+import { type Access, type Caller, FIRST_USER, NOBODY, ROOT, SERVER, STRANGER } from "./model.ts";
+import { ALL_KEYS, covers, coverTogether, mergeRanges, type Ranges } from "./ranges.ts";
 
 /** One key, or a range. */
 export type Keys = { readonly key: Uint8Array; readonly rangeEnd?: RangeEnd };

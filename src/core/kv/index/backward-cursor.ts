@@ -1,8 +1,8 @@
 /** A walk over a range of keys from the last to the first. It is parked and resumed like an `IndexCursor`. */
-import { compareBytes } from "../../../base/bytes.js";
-import { isOpenEnd } from "../model.js";
-import { type Leaf, NO_LEAF } from "./index-leaves.js";
-import type { KeyIndex } from "./key-index.js";
+import { compareBytes } from "../../../base/bytes.ts";
+import { isOpenEnd } from "../model.ts";
+import { type Leaf, NO_LEAF } from "./index-leaves.ts";
+import type { KeyIndex } from "./key-index.ts";
 
 export class BackwardCursor {
   private readonly index: KeyIndex;

@@ -2,11 +2,11 @@
  * An ordered walk over a range of keys that can be parked between slices. A parked cursor remembers the last key, never a position, so the
  * index may change meanwhile. Between `resume` and `park` no key may be added or removed.
  */
-import { compareBytes } from "../../../base/bytes.js";
-import { isOpenEnd, type RangeEnd } from "../model.js";
-import { NO_ROW, type Row } from "../versions/versions.js";
-import { type Leaf, NO_LEAF } from "./index-leaves.js";
-import type { KeyIndex } from "./key-index.js";
+import { compareBytes } from "../../../base/bytes.ts";
+import { isOpenEnd, type RangeEnd } from "../model.ts";
+import { NO_ROW, type Row } from "../versions/versions.ts";
+import { type Leaf, NO_LEAF } from "./index-leaves.ts";
+import type { KeyIndex } from "./key-index.ts";
 
 export class IndexCursor {
   /** Place of the row that `next` returned. */

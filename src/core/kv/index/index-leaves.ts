@@ -4,9 +4,9 @@
  * once. Knows nothing of the tree above; never frees versions.
  */
 
-import { Cells } from "../versions/cells.js";
-import type { Row, Versions } from "../versions/versions.js";
-import { headOf, lowerBound, sharedLength, upperBound } from "./key-head.js";
+import { Cells } from "../versions/cells.ts";
+import type { Row, Versions } from "../versions/versions.ts";
+import { headOf, lowerBound, sharedLength, upperBound } from "./key-head.ts";
 
 /** A leaf's number; 0 means no leaf. */
 export type Leaf = number;

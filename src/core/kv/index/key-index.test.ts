@@ -4,13 +4,13 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { compareBytes } from "../../../base/bytes.js";
-import { nextInt, type Prng, seedPrng } from "../../../base/prng.js";
-import { SLOW, sized } from "../../../base/testing/run-settings.js";
-import { FIRST_KEY, OPEN_END } from "../model.js";
-import { Mvcc } from "../versions/mvcc.js";
-import { NO_ROW } from "../versions/versions.js";
-import { IndexCursor } from "./index-cursor.js";
+import { compareBytes } from "../../../base/bytes.ts";
+import { nextInt, type Prng, seedPrng } from "../../../base/prng.ts";
+import { SLOW, sized } from "../../../base/testing/run-settings.ts";
+import { FIRST_KEY, OPEN_END } from "../model.ts";
+import { Mvcc } from "../versions/mvcc.ts";
+import { NO_ROW } from "../versions/versions.ts";
+import { IndexCursor } from "./index-cursor.ts";
 
 type KeyMaker = (index: number) => Uint8Array;
 const numbered: KeyMaker = (index) => Buffer.from(`key/${index.toString().padStart(9, "0")}`);

@@ -3,11 +3,11 @@
  * the few inner nodes, one for about ten thousand keys, are plain objects with short separators. Nothing is ever rehashed or
  * copied as a whole, so the index grows without stalls. A position stays valid until the next insertion or removal.
  */
-import { assert } from "../../../base/assert.js";
-import { byteString } from "../../../base/bytes.js";
-import { NO_BYTES, type Row, type Versions } from "../versions/versions.js";
-import { IndexLeaves, LEAF_KEYS_MAX, type Leaf, NO_LEAF, type Probe } from "./index-leaves.js";
-import { headOf, headOfText, lowerBound, sharedLength, upperBound } from "./key-head.js";
+import { assert } from "../../../base/assert.ts";
+import { byteString } from "../../../base/bytes.ts";
+import { NO_BYTES, type Row, type Versions } from "../versions/versions.ts";
+import { IndexLeaves, LEAF_KEYS_MAX, type Leaf, NO_LEAF, type Probe } from "./index-leaves.ts";
+import { headOf, headOfText, lowerBound, sharedLength, upperBound } from "./key-head.ts";
 
 const INNER_CHILDREN_MAX = 128;
 /** Neighbouring leaves are joined when one has fewer keys than this and both together leave room to grow. */

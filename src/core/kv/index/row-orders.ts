@@ -1,7 +1,7 @@
 /** The orders in which versions are sorted. */
-import type { SortTarget } from "../model.js";
-import type { Versions } from "../versions/versions.js";
-import type { RowOrder } from "./sorted-rows.js";
+import type { SortTarget } from "../model.ts";
+import type { Versions } from "../versions/versions.ts";
+import type { RowOrder } from "./sorted-rows.ts";
 
 export function orderBy(versions: Versions, target: SortTarget, isDescending = false): RowOrder {
   const sign = isDescending ? -1 : 1;

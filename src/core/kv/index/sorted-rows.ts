@@ -2,7 +2,7 @@
  * A stable sort of any number of versions, in slices: runs of bounded length are sorted as they fill, and merged by a tournament as rows
  * are taken. So no single step takes longer than sorting one run, and taking the first few of many is cheap.
  */
-import type { Row } from "../versions/versions.js";
+import type { Row } from "../versions/versions.ts";
 
 export type RowOrder = {
   /** Negative, zero or positive, like a comparator of Array.sort. */

@@ -2,17 +2,17 @@
  * The commands on leases. Revoke and End delete all keys of a lease in their order, at one revision and in slices.
  * This code knows no time: the coordinator decides when a lease has expired (PROTOCOL §5.3).
  */
-import { type KvError, kvError } from "../error.js";
-import { orderBy } from "../index/row-orders.js";
-import { SortedRows } from "../index/sorted-rows.js";
-import { LEASE_OVERHEAD_BYTES, LEASE_TTL_SECONDS_MAX, LEASES_MAX } from "../limits.js";
-import { type LeaseId, NO_LEASE, revision } from "../model.js";
-import type { Sliced } from "../operations/budget.js";
-import type { Command, EndLease, GrantLease } from "../operations/command.js";
-import { type ApplyContext, refusal } from "../operations/context.js";
-import type { Reply } from "../operations/reply.js";
-import { WriteSet } from "../operations/write.js";
-import type { Lease } from "./lease-table.js";
+import { type KvError, kvError } from "../error.ts";
+import { orderBy } from "../index/row-orders.ts";
+import { SortedRows } from "../index/sorted-rows.ts";
+import { LEASE_OVERHEAD_BYTES, LEASE_TTL_SECONDS_MAX, LEASES_MAX } from "../limits.ts";
+import { type LeaseId, NO_LEASE, revision } from "../model.ts";
+import type { Sliced } from "../operations/budget.ts";
+import type { Command, EndLease, GrantLease } from "../operations/command.ts";
+import { type ApplyContext, refusal } from "../operations/context.ts";
+import type { Reply } from "../operations/reply.ts";
+import { WriteSet } from "../operations/write.ts";
+import type { Lease } from "./lease-table.ts";
 
 export function applyGrant({ mvcc, quota, slot }: ApplyContext, { lease, ttlSeconds }: GrantLease): Reply {
   const refused =

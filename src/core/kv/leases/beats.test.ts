@@ -1,13 +1,13 @@
 /** Beats and the ages of leases in the state machine: what changes them, and that hashes and snapshots hold them. */
 import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { present } from "../../../base/assert.js";
-import { MalformedBytes } from "../../../base/bytes.js";
-import type { KvStore } from "../kv-store.js";
-import { leaseId } from "../model.js";
-import type { Command } from "../operations/command.js";
-import { Store } from "../store.js";
-import { chunksOf, restoreFrom, run } from "../testing/kit.js";
+import { present } from "../../../base/assert.ts";
+import { MalformedBytes } from "../../../base/bytes.ts";
+import type { KvStore } from "../kv-store.ts";
+import { leaseId } from "../model.ts";
+import type { Command } from "../operations/command.ts";
+import { Store } from "../store.ts";
+import { chunksOf, restoreFrom, run } from "../testing/kit.ts";
 
 const LEVEL = 11;
 const grant = (id: bigint): Command => ({ kind: "grantLease", lease: leaseId(id), ttlSeconds: 300 });

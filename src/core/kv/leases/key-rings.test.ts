@@ -1,8 +1,8 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { nextInt, seedPrng } from "../../../base/prng.js";
-import { Versions } from "../versions/versions.js";
-import { KeyRings } from "./key-rings.js";
+import { nextInt, seedPrng } from "../../../base/prng.ts";
+import { Versions } from "../versions/versions.ts";
+import { KeyRings } from "./key-rings.ts";
 
 test("rings keep their rows in order, as sets do, and ignore the removal of a row that they lack", () => {
   const { places } = new Versions();

@@ -2,8 +2,8 @@
  * The keys of each lease, as a ring of their rows in the order in which they were attached. A key takes eight bytes outside the
  * JavaScript heap, and no step depends on how many keys its lease has.
  */
-import type { Column, RowPlaces } from "../versions/row-places.js";
-import { NO_ROW, type Row } from "../versions/versions.js";
+import type { Column, RowPlaces } from "../versions/row-places.ts";
+import { NO_ROW, type Row } from "../versions/versions.ts";
 
 /** What a lease keeps of its ring. `addedCount` never falls. */
 export type Ring = { firstRow: Row; keyCount: number; addedCount: number };

@@ -1,10 +1,10 @@
 /** Reads the keys of a lease in slices, because there may be a million. It never shows a partly applied command. */
-import type { LeaseKeys } from "../kv-store.js";
-import type { Pin } from "../model.js";
-import type { Mvcc } from "../versions/mvcc.js";
-import { Rows } from "../versions/rows.js";
-import { NO_ROW } from "../versions/versions.js";
-import type { Lease } from "./lease-table.js";
+import type { LeaseKeys } from "../kv-store.ts";
+import type { Pin } from "../model.ts";
+import type { Mvcc } from "../versions/mvcc.ts";
+import { Rows } from "../versions/rows.ts";
+import { NO_ROW } from "../versions/versions.ts";
+import type { Lease } from "./lease-table.ts";
 
 export class LeaseKeyScan implements LeaseKeys {
   readonly list: Rows;

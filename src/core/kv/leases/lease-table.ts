@@ -3,13 +3,13 @@
  * It counts take-overs, so that the End of a deposed coordinator can be recognised, and beats, which give leases an age (PROTOCOL §5.3).
  * Only an image walks over all leases, and its reader sets the pace.
  */
-import { assert } from "../../../base/assert.js";
-import { Chain } from "../../../base/chain.js";
-import { LEASE_OVERHEAD_BYTES } from "../limits.js";
-import type { LeaseId } from "../model.js";
-import { HASH_SEED, HashSum, ItemHasher } from "../versions/state-hash.js";
-import { NO_ROW, type Row, type Versions } from "../versions/versions.js";
-import { KeyRings } from "./key-rings.js";
+import { assert } from "../../../base/assert.ts";
+import { Chain } from "../../../base/chain.ts";
+import { LEASE_OVERHEAD_BYTES } from "../limits.ts";
+import type { LeaseId } from "../model.ts";
+import { HASH_SEED, HashSum, ItemHasher } from "../versions/state-hash.ts";
+import { NO_ROW, type Row, type Versions } from "../versions/versions.ts";
+import { KeyRings } from "./key-rings.ts";
 
 /** A lease from its grant to its end: another grant of the same id is another object. */
 export class Lease {

@@ -4,15 +4,15 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { errorText, type KvErrorKind } from "../error.js";
-import type { KvStore } from "../kv-store.js";
-import { LEASE_OVERHEAD_BYTES, LEASE_TTL_SECONDS_MAX, LEASES_MAX } from "../limits.js";
-import { FIRST_KEY, type LeaseId, leaseId, OPEN_END, type Operation } from "../model.js";
-import type { Command } from "../operations/command.js";
-import type { Reply } from "../operations/reply.js";
-import { Store } from "../store.js";
-import { bytes, chunksOf, DEAF, eventsOf, keysOfLease, leasesOf, payloadOf, put, restoreFrom, run } from "../testing/kit.js";
-import type { Lease, LeaseImage } from "./lease-table.js";
+import { errorText, type KvErrorKind } from "../error.ts";
+import type { KvStore } from "../kv-store.ts";
+import { LEASE_OVERHEAD_BYTES, LEASE_TTL_SECONDS_MAX, LEASES_MAX } from "../limits.ts";
+import { FIRST_KEY, type LeaseId, leaseId, OPEN_END, type Operation } from "../model.ts";
+import type { Command } from "../operations/command.ts";
+import type { Reply } from "../operations/reply.ts";
+import { Store } from "../store.ts";
+import { bytes, chunksOf, DEAF, eventsOf, keysOfLease, leasesOf, payloadOf, put, restoreFrom, run } from "../testing/kit.ts";
+import type { Lease, LeaseImage } from "./lease-table.ts";
 
 const ONE = leaseId(1n);
 /** An id that no JavaScript number holds. */

@@ -2,9 +2,9 @@
  * The cluster remembers the logout of a console's link by a lease without keys, which outlasts the link. Any user may revoke such a lease,
  * so these have ids of their own, which no client can grant or revoke. etcd's API neither lists nor exports them.
  */
-import { MILLIS_A_SECOND } from "../../../base/time.js";
-import { type LeaseId, leaseId } from "../model.js";
-import type { Lease } from "./lease-table.js";
+import { MILLIS_A_SECOND } from "../../../base/time.ts";
+import { type LeaseId, leaseId } from "../model.ts";
+import type { Lease } from "./lease-table.ts";
 
 /** A token of `synod console` that was logged out: when it expires, and how long that is from now. */
 export type EndedLink = { readonly endsAtMs: number; readonly leftMs: number };

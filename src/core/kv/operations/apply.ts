@@ -1,20 +1,20 @@
 /** Applies commands; long ones run in slices. `store.ts` has a shortcut for plain puts, and handles each request's session. */
 
-import { applyAuth } from "../auth/apply-auth.js";
-import { type Caller, NOBODY } from "../auth/model.js";
-import { checkApplied } from "../auth/rights.js";
-import { isKvError, kvError } from "../error.js";
-import { applyAging, applyEnd, applyGrant, applyRevoke } from "../leases/apply-lease.js";
-import { type DeleteRangeRequest, type PutRequest, revision, type TxnRequest } from "../model.js";
-import { HashSum } from "../versions/state-hash.js";
-import type { Sliced } from "./budget.js";
-import type { Command } from "./command.js";
-import { type ApplyContext, refusal } from "./context.js";
-import { applyFence, isStoppedByFence } from "./fence.js";
-import type { Reply } from "./reply.js";
-import { runTxn } from "./txn.js";
-import { checkDeleteRange, checkPut, checkTxn } from "./txn-check.js";
-import { checkExisting, checkLease, WriteSet } from "./write.js";
+import { applyAuth } from "../auth/apply-auth.ts";
+import { type Caller, NOBODY } from "../auth/model.ts";
+import { checkApplied } from "../auth/rights.ts";
+import { isKvError, kvError } from "../error.ts";
+import { applyAging, applyEnd, applyGrant, applyRevoke } from "../leases/apply-lease.ts";
+import { type DeleteRangeRequest, type PutRequest, revision, type TxnRequest } from "../model.ts";
+import { HashSum } from "../versions/state-hash.ts";
+import type { Sliced } from "./budget.ts";
+import type { Command } from "./command.ts";
+import { type ApplyContext, refusal } from "./context.ts";
+import { applyFence, isStoppedByFence } from "./fence.ts";
+import type { Reply } from "./reply.ts";
+import { runTxn } from "./txn.ts";
+import { checkDeleteRange, checkPut, checkTxn } from "./txn-check.ts";
+import { checkExisting, checkLease, WriteSet } from "./write.ts";
 
 /** Applies one command of a session that belongs to `owner`. Rights come first, because other refusals reveal the state. */
 export function applyCommand(context: ApplyContext, command: Command, owner: Caller): Sliced<Reply> {

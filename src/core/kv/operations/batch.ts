@@ -3,11 +3,11 @@
  * Layout: version byte; then groups of varints session, first seq, firstUnacked, count, and `count` commands, each behind its
  * varint length. Reading it makes no object per command. Caps on size and count are the caller's.
  */
-import { assert } from "../../../base/assert.js";
-import { MalformedBytes } from "../../../base/bytes.js";
-import { uncleared } from "../../../base/native.js";
-import { SESSION_OUTSTANDING_MAX } from "../limits.js";
-import type { SessionId } from "../model.js";
+import { assert } from "../../../base/assert.ts";
+import { MalformedBytes } from "../../../base/bytes.ts";
+import { uncleared } from "../../../base/native.ts";
+import { SESSION_OUTSTANDING_MAX } from "../limits.ts";
+import type { SessionId } from "../model.ts";
 
 /**
  * The format version, which is the first byte of every payload.

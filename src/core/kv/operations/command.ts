@@ -4,11 +4,11 @@
  * never trusts a length and throws MalformedBytes.
  */
 
-import { assert, unreachable } from "../../../base/assert.js";
-import { ByteReader, ByteWriter, EMPTY_BYTES, MalformedBytes } from "../../../base/bytes.js";
-import { readChange, writeChange } from "../auth/codec.js";
-import type { AuthChange, Caller } from "../auth/model.js";
-import { SESSION_SECRET_BYTES } from "../limits.js";
+import { assert, unreachable } from "../../../base/assert.ts";
+import { ByteReader, ByteWriter, EMPTY_BYTES, MalformedBytes } from "../../../base/bytes.ts";
+import { readChange, writeChange } from "../auth/codec.ts";
+import type { AuthChange, Caller } from "../auth/model.ts";
+import { SESSION_SECRET_BYTES } from "../limits.ts";
 import {
   type DeleteRangeRequest,
   type LeaseId,
@@ -18,9 +18,9 @@ import {
   type SessionId,
   sessionId,
   type TxnRequest,
-} from "../model.js";
-import { BatchCursor } from "./batch.js";
-import { readDeleteRange, readInteger, readPut, readTxn, writeDeleteRange, writePut, writeTxn } from "./operation-codec.js";
+} from "../model.ts";
+import { BatchCursor } from "./batch.ts";
+import { readDeleteRange, readInteger, readPut, readTxn, writeDeleteRange, writePut, writeTxn } from "./operation-codec.ts";
 
 /** A new lease. `ttlSeconds` is the value that its holder is told; the server has already applied its own limits. */
 export type GrantLease = { readonly lease: LeaseId; readonly ttlSeconds: number };

@@ -2,12 +2,12 @@
  * The compares of transactions. Each is a question about the state at one revision; an absent key counts as zeros, but
  * satisfies no compare of values, "not equal" included. Never changes anything.
  */
-import { compareBytes } from "../../../base/bytes.js";
-import { IndexCursor } from "../index/index-cursor.js";
-import type { Compare, CompareResult } from "../model.js";
-import type { Mvcc } from "../versions/mvcc.js";
-import { NO_ROW, type Row } from "../versions/versions.js";
-import type { Budget, Sliced } from "./budget.js";
+import { compareBytes } from "../../../base/bytes.ts";
+import { IndexCursor } from "../index/index-cursor.ts";
+import type { Compare, CompareResult } from "../model.ts";
+import type { Mvcc } from "../versions/mvcc.ts";
+import { NO_ROW, type Row } from "../versions/versions.ts";
+import type { Budget, Sliced } from "./budget.ts";
 
 /** The work of visiting one key of a range, and the bytes of a value that take a unit more to compare. */
 const KEY_UNITS = 0.3;

@@ -1,15 +1,15 @@
 /** The parts of the state that commands act on, and how they refuse. */
 
-import type { AuthTable } from "../auth/auth-table.js";
-import type { Caller } from "../auth/model.js";
-import type { KvError } from "../error.js";
-import { revision } from "../model.js";
-import type { SlotRules } from "../old-rules.js";
-import type { SessionTable } from "../sessions/session-table.js";
-import type { Mvcc } from "../versions/mvcc.js";
-import type { Budget } from "./budget.js";
-import type { Quota } from "./quota.js";
-import type { Reply } from "./reply.js";
+import type { AuthTable } from "../auth/auth-table.ts";
+import type { Caller } from "../auth/model.ts";
+import type { KvError } from "../error.ts";
+import { revision } from "../model.ts";
+import type { SlotRules } from "../old-rules.ts";
+import type { SessionTable } from "../sessions/session-table.ts";
+import type { Mvcc } from "../versions/mvcc.ts";
+import type { Budget } from "./budget.ts";
+import type { Quota } from "./quota.ts";
+import type { Reply } from "./reply.ts";
 
 export type ApplyContext = {
   readonly mvcc: Mvcc;

@@ -1,11 +1,11 @@
 /** What the fence stops in the state machine, and what keeps or ends it. */
 import { deepEqual, equal, notEqual, throws } from "node:assert/strict";
 import { test } from "node:test";
-import type { KvStore } from "../kv-store.js";
-import { leaseId } from "../model.js";
-import { Store } from "../store.js";
-import { bytes, chunksOf, put, restoreFrom, run } from "../testing/kit.js";
-import type { Command } from "./command.js";
+import type { KvStore } from "../kv-store.ts";
+import { leaseId } from "../model.ts";
+import { Store } from "../store.ts";
+import { bytes, chunksOf, put, restoreFrom, run } from "../testing/kit.ts";
+import type { Command } from "./command.ts";
 
 const LEVEL = 12;
 const RAISE = { kind: "setFence", isRaised: true } as const;

@@ -1,9 +1,9 @@
 /** The fence: while it stands, keys, history and the set of leases must not change. Logins, users, sessions and renewals go on. */
-import { revision } from "../model.js";
-import type { Command } from "./command.js";
-import type { ApplyContext } from "./context.js";
-import type { Reply } from "./reply.js";
-import { mayWrite } from "./txn.js";
+import { revision } from "../model.ts";
+import type { Command } from "./command.ts";
+import type { ApplyContext } from "./context.ts";
+import type { Reply } from "./reply.ts";
+import { mayWrite } from "./txn.ts";
 
 export function applyFence({ mvcc, quota }: ApplyContext, isRaised: boolean): Reply {
   quota.isFenced = isRaised;

@@ -1,7 +1,7 @@
 /** How many pairs the reads of one transaction may find. Each takes four bytes on every server, and its reads may all cover the whole store. */
-import { IndexCursor } from "../index/index-cursor.js";
-import type { Operation, RangeRequest, TxnRequest } from "../model.js";
-import type { Mvcc } from "../versions/mvcc.js";
+import { IndexCursor } from "../index/index-cursor.ts";
+import type { Operation, RangeRequest, TxnRequest } from "../model.ts";
+import type { Mvcc } from "../versions/mvcc.ts";
 
 /** See `KvStore.listsTooMuch`. It looks at the index only if the store has enough versions. */
 export function listsTooMuch(mvcc: Mvcc, txn: TxnRequest): boolean {

@@ -1,16 +1,16 @@
 /** Replies with very many pairs: few are copied, a session keeps all, and a server's memory changes nothing that is replicated. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_MAX } from "../../../base/levels.js";
-import { nextInt, seedPrng } from "../../../base/prng.js";
-import { IndexCursor } from "../index/index-cursor.js";
-import { FIRST_KEY, OPEN_END, type Operation, type Pair } from "../model.js";
-import { Store } from "../store.js";
-import { bytes, chunksOf, restoreFrom, run, runIn } from "../testing/kit.js";
-import type { Mvcc } from "../versions/mvcc.js";
-import type { Command } from "./command.js";
-import { encodeReply, type Reply } from "./reply.js";
-import { COPIES_MAX, eachPair } from "./reply-pairs.js";
+import { LEVEL_MAX } from "../../../base/levels.ts";
+import { nextInt, seedPrng } from "../../../base/prng.ts";
+import { IndexCursor } from "../index/index-cursor.ts";
+import { FIRST_KEY, OPEN_END, type Operation, type Pair } from "../model.ts";
+import { Store } from "../store.ts";
+import { bytes, chunksOf, restoreFrom, run, runIn } from "../testing/kit.ts";
+import type { Mvcc } from "../versions/mvcc.ts";
+import type { Command } from "./command.ts";
+import { encodeReply, type Reply } from "./reply.ts";
+import { COPIES_MAX, eachPair } from "./reply-pairs.ts";
 
 const KEYS = 3 * COPIES_MAX;
 const ALL = { key: FIRST_KEY, rangeEnd: OPEN_END };

@@ -3,9 +3,9 @@
  * they are. Nesting deeper than the operation budget can ever allow is refused while decoding, so that no bytes exhaust the
  * stack. Whether a request is allowed is never decided here: a refusal is a reply, not malformed bytes.
  */
-import { unreachable } from "../../../base/assert.js";
-import { type ByteReader, type ByteWriter, MalformedBytes } from "../../../base/bytes.js";
-import { TXN_OPERATIONS_MAX } from "../limits.js";
+import { unreachable } from "../../../base/assert.ts";
+import { type ByteReader, type ByteWriter, MalformedBytes } from "../../../base/bytes.ts";
+import { TXN_OPERATIONS_MAX } from "../limits.ts";
 import type {
   Compare,
   CompareResult,
@@ -20,8 +20,8 @@ import type {
   SortTarget,
   TxnOperation,
   TxnRequest,
-} from "../model.js";
-import { leaseId, NO_LEASE } from "../model.js";
+} from "../model.ts";
+import { leaseId, NO_LEASE } from "../model.ts";
 
 /** Positions are the numbers in the codec, and etcd's on its wire. */
 const RESULTS: readonly CompareResult[] = ["equal", "greater", "less", "not-equal"];

@@ -2,16 +2,16 @@
  * A transaction that cannot write, as a read. Its compares and ranges all see the moment at which it was pinned, whatever is written or
  * compacted between its slices. Its results and refusals are those that `runTxn` would have given at that moment.
  */
-import { assert } from "../../../base/assert.js";
-import { SHORT_SLICE_UNITS } from "../../../base/slices.js";
-import type { KvError } from "../error.js";
-import type { ChosenReads, PinnedRange, PinnedTxn } from "../kv-store.js";
-import { type Operation, type Pin, type Revision, revision, type TxnRequest } from "../model.js";
-import type { Mvcc } from "../versions/mvcc.js";
-import type { Budget, Sliced } from "./budget.js";
-import { keysHold, rangesHold } from "./compare.js";
-import { PinnedRangeRead, type PinnedState, REMEMBERED_MAX } from "./pinned.js";
-import { checkRange, revisionReadBy } from "./range.js";
+import { assert } from "../../../base/assert.ts";
+import { SHORT_SLICE_UNITS } from "../../../base/slices.ts";
+import type { KvError } from "../error.ts";
+import type { ChosenReads, PinnedRange, PinnedTxn } from "../kv-store.ts";
+import { type Operation, type Pin, type Revision, revision, type TxnRequest } from "../model.ts";
+import type { Mvcc } from "../versions/mvcc.ts";
+import type { Budget, Sliced } from "./budget.ts";
+import { keysHold, rangesHold } from "./compare.ts";
+import { PinnedRangeRead, type PinnedState, REMEMBERED_MAX } from "./pinned.ts";
+import { checkRange, revisionReadBy } from "./range.ts";
 
 /** The memory of one compare or operation of a request, without its bytes. */
 const ITEM_BYTES = 400;

@@ -3,14 +3,14 @@
  * both times whatever is written or compacted meanwhile. Only a sorted range holds more than a slice of them.
  */
 
-import { assert } from "../../../base/assert.js";
-import { FEW_UNITS, SHORT_SLICE_UNITS } from "../../../base/slices.js";
-import type { KvError } from "../error.js";
-import type { PinnedRange } from "../kv-store.js";
-import type { PairList, Pin, RangeRequest, RangeResult } from "../model.js";
-import type { Mvcc } from "../versions/mvcc.js";
-import { Rows } from "../versions/rows.js";
-import { checkRange, RangeWork, revisionReadBy, sorts } from "./range.js";
+import { assert } from "../../../base/assert.ts";
+import { FEW_UNITS, SHORT_SLICE_UNITS } from "../../../base/slices.ts";
+import type { KvError } from "../error.ts";
+import type { PinnedRange } from "../kv-store.ts";
+import type { PairList, Pin, RangeRequest, RangeResult } from "../model.ts";
+import type { Mvcc } from "../versions/mvcc.ts";
+import { Rows } from "../versions/rows.ts";
+import { checkRange, RangeWork, revisionReadBy, sorts } from "./range.ts";
 
 /** One answer remembers the ranges that fit into this many pairs together, so that they are read only once. */
 export const REMEMBERED_MAX = 16_384;

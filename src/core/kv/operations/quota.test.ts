@@ -1,12 +1,12 @@
 /** The quota by examples: what it counts, when a store is full, and that old logs keep their meaning. `store.test.ts` has random runs. */
 import { deepEqual, equal, notEqual, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_MAX } from "../../../base/levels.js";
-import type { KvStore } from "../kv-store.js";
-import { VERSION_OVERHEAD_BYTES } from "../limits.js";
-import { leaseId } from "../model.js";
-import { Store } from "../store.js";
-import { bytes, chunksOf, DEAF, put, restoreFrom, run } from "../testing/kit.js";
+import { LEVEL_MAX } from "../../../base/levels.ts";
+import type { KvStore } from "../kv-store.ts";
+import { VERSION_OVERHEAD_BYTES } from "../limits.ts";
+import { leaseId } from "../model.ts";
+import { Store } from "../store.ts";
+import { bytes, chunksOf, DEAF, put, restoreFrom, run } from "../testing/kit.ts";
 
 const VALUE = "v".repeat(100);
 const PAIR_BYTES = 1 + VALUE.length + VERSION_OVERHEAD_BYTES;

@@ -2,11 +2,11 @@
  * The quota: a limit on the live bytes, which are the current version of each key and the leases. It is replicated state.
  * Without an alarm it must never refuse a command that adds no live bytes, because those commands are how room is made.
  */
-import { type KvError, kvError } from "../error.js";
-import { QUOTA_BYTES_DEFAULT, QUOTA_SHARE_HIGH, VERSION_OVERHEAD_BYTES } from "../limits.js";
-import type { PutRequest } from "../model.js";
-import type { Mvcc } from "../versions/mvcc.js";
-import { NO_ROW } from "../versions/versions.js";
+import { type KvError, kvError } from "../error.ts";
+import { QUOTA_BYTES_DEFAULT, QUOTA_SHARE_HIGH, VERSION_OVERHEAD_BYTES } from "../limits.ts";
+import type { PutRequest } from "../model.ts";
+import type { Mvcc } from "../versions/mvcc.ts";
+import { NO_ROW } from "../versions/versions.ts";
 
 /** More alarms than this are not kept: the first already stops the writes. */
 const ALARMS_MAX = 64;

@@ -1,12 +1,12 @@
 /** Random ranges over many leaves and sorted runs, beside a filter and a sort of a plain list. Keys change between their slices. */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { compareBytes } from "../../../base/bytes.js";
-import { nextChance, nextInt, type Prng, seedPrng } from "../../../base/prng.js";
-import type { KvStore } from "../kv-store.js";
-import { FIRST_KEY, isOpenEnd, OPEN_END, type Pair, type RangeRequest, type SortTarget } from "../model.js";
-import { Store } from "../store.js";
-import { bytes, run } from "../testing/kit.js";
+import { compareBytes } from "../../../base/bytes.ts";
+import { nextChance, nextInt, type Prng, seedPrng } from "../../../base/prng.ts";
+import type { KvStore } from "../kv-store.ts";
+import { FIRST_KEY, isOpenEnd, OPEN_END, type Pair, type RangeRequest, type SortTarget } from "../model.ts";
+import { Store } from "../store.ts";
+import { bytes, run } from "../testing/kit.ts";
 
 const KEYS = 4000;
 const COMPARE: Record<SortTarget, (a: Pair, b: Pair) => number> = {

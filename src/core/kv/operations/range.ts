@@ -2,20 +2,20 @@
  * Range reads, in slices and at one revision. Order of work as in etcd: read at the revision, filter, sort, cut by the limit;
  * the count is of all keys in the range. Never changes anything; holds a pin only while it sorts.
  */
-import { FEW_UNITS } from "../../../base/slices.js";
-import { type KvError, kvError } from "../error.js";
-import { BackwardCursor } from "../index/backward-cursor.js";
-import { IndexCursor } from "../index/index-cursor.js";
-import { LEAF_KEYS_MAX } from "../index/index-leaves.js";
-import { orderBy } from "../index/row-orders.js";
-import { SortedRows } from "../index/sorted-rows.js";
-import type { RangeScan } from "../kv-store.js";
-import { type Found, newFound, type Pair, type Pin, type RangeRequest, type RangeResult, revision } from "../model.js";
-import type { Mvcc } from "../versions/mvcc.js";
-import type { CountedRange } from "../versions/range-counts.js";
-import type { Rows } from "../versions/rows.js";
-import { NO_BYTES, type Row } from "../versions/versions.js";
-import type { Budget, Sliced } from "./budget.js";
+import { FEW_UNITS } from "../../../base/slices.ts";
+import { type KvError, kvError } from "../error.ts";
+import { BackwardCursor } from "../index/backward-cursor.ts";
+import { IndexCursor } from "../index/index-cursor.ts";
+import { LEAF_KEYS_MAX } from "../index/index-leaves.ts";
+import { orderBy } from "../index/row-orders.ts";
+import { SortedRows } from "../index/sorted-rows.ts";
+import type { RangeScan } from "../kv-store.ts";
+import { type Found, newFound, type Pair, type Pin, type RangeRequest, type RangeResult, revision } from "../model.ts";
+import type { Mvcc } from "../versions/mvcc.ts";
+import type { CountedRange } from "../versions/range-counts.ts";
+import type { Rows } from "../versions/rows.ts";
+import { NO_BYTES, type Row } from "../versions/versions.ts";
+import type { Budget, Sliced } from "./budget.ts";
 
 /** Why a request cannot be read while the newest revision is `now`; undefined when it can. */
 export function checkRange(mvcc: Mvcc, request: RangeRequest, now: number): KvError | undefined {

@@ -1,6 +1,6 @@
 /** The pairs of a reply, as bytes and back. Many pairs never become as many objects: they stay a list, in the store or in those bytes. */
-import { ByteReader, type ByteWriter, concatBytes } from "../../../base/bytes.js";
-import { type Found, type Listed, leaseId, newFound, type Pair, type Pin, type ReplyList, revision } from "../model.js";
+import { ByteReader, type ByteWriter, concatBytes } from "../../../base/bytes.ts";
+import { type Found, type Listed, leaseId, newFound, type Pair, type Pin, type ReplyList, revision } from "../model.ts";
 
 /** The most pairs that are copied for one reply, beside the first of each operation. */
 export const COPIES_MAX = 1024;

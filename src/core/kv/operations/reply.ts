@@ -2,12 +2,12 @@
  * The replies to commands. Most replies are a revision and a count and are kept as numbers; the others are kept in their encoded form, so
  * that a repeated request gets the very same reply. Never holds views into the store.
  */
-import { unreachable } from "../../../base/assert.js";
-import { ByteReader, ByteWriter, MalformedBytes } from "../../../base/bytes.js";
-import { errorKindOf, errorNumber, type KvError } from "../error.js";
-import type { DeleteRangeResult, LeaseId, OperationResult, Pair, PutResult, Revision, SessionId, TxnResult } from "../model.js";
-import { leaseId, revision, sessionId } from "../model.js";
-import { bytesOfPairs, readPairs, writePairs } from "./reply-pairs.js";
+import { unreachable } from "../../../base/assert.ts";
+import { ByteReader, ByteWriter, MalformedBytes } from "../../../base/bytes.ts";
+import { errorKindOf, errorNumber, type KvError } from "../error.ts";
+import type { DeleteRangeResult, LeaseId, OperationResult, Pair, PutResult, Revision, SessionId, TxnResult } from "../model.ts";
+import { leaseId, revision, sessionId } from "../model.ts";
+import { bytesOfPairs, readPairs, writePairs } from "./reply-pairs.ts";
 
 /** `revision` is the store's after the command. A refusal changed nothing. */
 export type Reply =

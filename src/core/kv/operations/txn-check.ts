@@ -2,12 +2,12 @@
  * The checks of a request that need no state: empty keys, sizes, too many operations, and a key that one transaction would put twice.
  * The rules and their order are etcd's (server/etcdserver/api/v3rpc/key.go). Never touches the store.
  */
-import { partitionPoint } from "../../../base/arrays.js";
-import { byteString } from "../../../base/bytes.js";
-import { crc32c } from "../../../base/crc32c.js";
-import { type KvError, type KvErrorKind, kvError } from "../error.js";
-import { KEY_BYTES_MAX, TXN_OPERATIONS_MAX, VALUE_BYTES_MAX } from "../limits.js";
-import { type DeleteRangeRequest, isOpenEnd, NO_LEASE, type Operation, type PutRequest, type TxnRequest } from "../model.js";
+import { partitionPoint } from "../../../base/arrays.ts";
+import { byteString } from "../../../base/bytes.ts";
+import { crc32c } from "../../../base/crc32c.ts";
+import { type KvError, type KvErrorKind, kvError } from "../error.ts";
+import { KEY_BYTES_MAX, TXN_OPERATIONS_MAX, VALUE_BYTES_MAX } from "../limits.ts";
+import { type DeleteRangeRequest, isOpenEnd, NO_LEASE, type Operation, type PutRequest, type TxnRequest } from "../model.ts";
 
 function checkKey(key: Uint8Array, bytesMax: number): KvError | undefined {
   if (key.length === 0) {

@@ -3,8 +3,8 @@
  * branches to a flat list of operations. These are checked against the state and then run in order; reads see the earlier
  * writes. A refusal at any point leaves no trace.
  */
-import { FEW_UNITS, SLICE_UNITS } from "../../../base/slices.js";
-import { isKvError, type KvError, kvError } from "../error.js";
+import { FEW_UNITS, SLICE_UNITS } from "../../../base/slices.ts";
+import { isKvError, type KvError, kvError } from "../error.ts";
 import {
   type Compare,
   type Operation,
@@ -16,13 +16,13 @@ import {
   revision,
   type TxnOperation,
   type TxnRequest,
-} from "../model.js";
-import type { Mvcc } from "../versions/mvcc.js";
-import type { Budget, Sliced } from "./budget.js";
-import { keysHold, rangesHold } from "./compare.js";
-import type { Quota } from "./quota.js";
-import { checkRange, RangeWork, revisionReadBy } from "./range.js";
-import { checkExisting, checkLease, WriteSet } from "./write.js";
+} from "../model.ts";
+import type { Mvcc } from "../versions/mvcc.ts";
+import type { Budget, Sliced } from "./budget.ts";
+import { keysHold, rangesHold } from "./compare.ts";
+import type { Quota } from "./quota.ts";
+import { checkRange, RangeWork, revisionReadBy } from "./range.ts";
+import { checkExisting, checkLease, WriteSet } from "./write.ts";
 
 /** The result of a transaction while it is being filled. */
 type OpenResult = { readonly kind: "txn"; revision: Revision; readonly succeeded: boolean; readonly results: OperationResult[] };

@@ -3,9 +3,9 @@
  * refusal takes back what was written and leaves no trace. Long deletes run in slices. Quota and sessions are the caller's.
  */
 
-import { type KvError, kvError } from "../error.js";
-import { IndexCursor } from "../index/index-cursor.js";
-import { REPLY_BYTES_MAX } from "../limits.js";
+import { type KvError, kvError } from "../error.ts";
+import { IndexCursor } from "../index/index-cursor.ts";
+import { REPLY_BYTES_MAX } from "../limits.ts";
 import {
   type DeleteRangeRequest,
   type DeleteRangeResult,
@@ -16,12 +16,12 @@ import {
   type PutRequest,
   type PutResult,
   revision,
-} from "../model.js";
-import type { Mvcc } from "../versions/mvcc.js";
-import { Rows } from "../versions/rows.js";
-import { NO_ROW, type Row } from "../versions/versions.js";
-import type { Budget, Sliced } from "./budget.js";
-import { COPIES_MAX } from "./reply-pairs.js";
+} from "../model.ts";
+import type { Mvcc } from "../versions/mvcc.ts";
+import { Rows } from "../versions/rows.ts";
+import { NO_ROW, type Row } from "../versions/versions.ts";
+import type { Budget, Sliced } from "./budget.ts";
+import { COPIES_MAX } from "./reply-pairs.ts";
 
 /** From this many bytes on, a reply names its pairs in the store too, so that a slow client holds no copies. */
 const LONG_REPLY_BYTES = 2048;

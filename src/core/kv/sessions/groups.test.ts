@@ -1,9 +1,9 @@
 /** Groups of several requests, in the store and in the simulator's model. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Replay } from "../../../../sim/checkers/store/replay.js";
-import { Store } from "../store.js";
-import { DEAF, payloadOf } from "../testing/kit.js";
+import { Replay } from "../../../../sim/checkers/store/replay.ts";
+import { Store } from "../store.ts";
+import { DEAF, payloadOf } from "../testing/kit.ts";
 
 test("a group uses its session once, so a session that the group registers is evicted after it", () => {
   const register = { kind: "registerSession", nonce: 1n, secret: new Uint8Array() } as const;

@@ -1,11 +1,11 @@
 /** Converts replies to and from the form in which sessions cache them: a few numbers if that suffices, otherwise the encoded bytes. */
 
-import { present } from "../../../base/assert.js";
-import { errorKindOf, errorNumber, kvError } from "../error.js";
-import { CACHED_REPLY_BYTES_MAX, REPLY_BYTES_MAX } from "../limits.js";
-import { revision } from "../model.js";
-import { decodeReply, encodeReply, pairBytesOf, type Reply } from "../operations/reply.js";
-import { type KeptReply, REPLY_STATE } from "./session.js";
+import { present } from "../../../base/assert.ts";
+import { errorKindOf, errorNumber, kvError } from "../error.ts";
+import { CACHED_REPLY_BYTES_MAX, REPLY_BYTES_MAX } from "../limits.ts";
+import { revision } from "../model.ts";
+import { decodeReply, encodeReply, pairBytesOf, type Reply } from "../operations/reply.ts";
+import { type KeptReply, REPLY_STATE } from "./session.ts";
 
 /** Two lengths, three numbers and a lease. */
 const PAIR_EXTRA_BYTES_MIN = 13;

@@ -3,16 +3,16 @@
  * Bounded in sessions and in kept replies; the log alone determines which are evicted.
  * A view of the table as of now stays readable while it changes, by copying a session before its first change.
  */
-import { assert } from "../../../base/assert.js";
-import { Chain } from "../../../base/chain.js";
-import { type Caller, NOBODY } from "../auth/model.js";
-import { CACHED_REPLIES_MAX, CACHED_REPLY_BYTES_MAX, SESSION_OUTSTANDING_MAX, SESSIONS_MAX } from "../limits.js";
-import { type SessionId, sessionId } from "../model.js";
-import { CURRENT_RULES, type SlotRules } from "../old-rules.js";
-import { surplusOf } from "../surplus.js";
-import { HashSum, ItemHasher } from "../versions/state-hash.js";
-import { type KeptReply, overheadOf, REPLY_STATE, SESSION_BYTES, Session } from "./session.js";
-import { type Resource, Shares } from "./shares.js";
+import { assert } from "../../../base/assert.ts";
+import { Chain } from "../../../base/chain.ts";
+import { type Caller, NOBODY } from "../auth/model.ts";
+import { CACHED_REPLIES_MAX, CACHED_REPLY_BYTES_MAX, SESSION_OUTSTANDING_MAX, SESSIONS_MAX } from "../limits.ts";
+import { type SessionId, sessionId } from "../model.ts";
+import { CURRENT_RULES, type SlotRules } from "../old-rules.ts";
+import { surplusOf } from "../surplus.ts";
+import { HashSum, ItemHasher } from "../versions/state-hash.ts";
+import { type KeptReply, overheadOf, REPLY_STATE, SESSION_BYTES, Session } from "./session.ts";
+import { type Resource, Shares } from "./shares.ts";
 
 /** How a session treats a request. */
 export type Admission = "execute" | "repeat" | "stale" | "too-many" | "expired";

@@ -1,18 +1,18 @@
 /** Sessions: what is executed once, what is answered from the cache, what is refused, and which session expires. Limits are made small. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import { fc } from "../../../base/testing/fast-check.js";
-import { stampOf } from "../auth/rights.js";
-import type { KvStore } from "../kv-store.js";
-import { SESSION_OUTSTANDING_MAX, SESSIONS_MAX } from "../limits.js";
-import { sessionId } from "../model.js";
-import type { Command } from "../operations/command.js";
-import type { Reply } from "../operations/reply.js";
-import { Store } from "../store.js";
-import { bytes, chunksOf, DEAF, payloadOf, Recorder, type Request, restoreFrom, run, runIn } from "../testing/kit.js";
-import { idOf, manage, settingUp, signedPayload } from "../testing/users.js";
-import { SESSION_LIMITS, type SessionLimits } from "./session-table.js";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import { fc } from "../../../base/testing/fast-check.ts";
+import { stampOf } from "../auth/rights.ts";
+import type { KvStore } from "../kv-store.ts";
+import { SESSION_OUTSTANDING_MAX, SESSIONS_MAX } from "../limits.ts";
+import { sessionId } from "../model.ts";
+import type { Command } from "../operations/command.ts";
+import type { Reply } from "../operations/reply.ts";
+import { Store } from "../store.ts";
+import { bytes, chunksOf, DEAF, payloadOf, Recorder, type Request, restoreFrom, run, runIn } from "../testing/kit.ts";
+import { idOf, manage, settingUp, signedPayload } from "../testing/users.ts";
+import { SESSION_LIMITS, type SessionLimits } from "./session-table.ts";
 
 const command = (key: string): Command => ({ kind: "put", key: bytes(key), value: bytes("v") });
 

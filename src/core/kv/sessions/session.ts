@@ -3,12 +3,12 @@
  * A session keeps the replies of its requests from `prunedTo` on (what the client has not acknowledged).
  * All of it is replicated state: which session expires and which reply is kept depends on the log alone.
  */
-import { partitionPoint } from "../../../base/arrays.js";
-import { assert } from "../../../base/assert.js";
-import type { Chain } from "../../../base/chain.js";
-import { type Caller, NOBODY } from "../auth/model.js";
-import type { SessionId } from "../model.js";
-import { HASH_SEED, type ItemHasher } from "../versions/state-hash.js";
+import { partitionPoint } from "../../../base/arrays.ts";
+import { assert } from "../../../base/assert.ts";
+import type { Chain } from "../../../base/chain.ts";
+import { type Caller, NOBODY } from "../auth/model.ts";
+import type { SessionId } from "../model.ts";
+import { HASH_SEED, type ItemHasher } from "../versions/state-hash.ts";
 
 /** How the reply to one request is kept. */
 export const REPLY_STATE = {

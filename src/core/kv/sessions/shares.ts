@@ -2,10 +2,10 @@
  * Counts what each owner holds of the session table, so that a user who fills it evicts its own sessions (PROTOCOL §5.1).
  * All of it follows from the sessions and their order, so no snapshot holds it. No choice may depend on the order of the owners.
  */
-import { present } from "../../../base/assert.js";
-import { Chain } from "../../../base/chain.js";
-import type { Caller } from "../auth/model.js";
-import type { Place, Session, Share } from "./session.js";
+import { present } from "../../../base/assert.ts";
+import { Chain } from "../../../base/chain.ts";
+import type { Caller } from "../auth/model.ts";
+import type { Place, Session, Share } from "./session.ts";
 
 export type Resource = "sessions" | "replies";
 

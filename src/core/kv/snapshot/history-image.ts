@@ -1,19 +1,19 @@
 /** See `HistoryImage`. The first walk sorts the leases, and the versions that are older than the history: eight bytes for each. */
-import { SLICE_UNITS } from "../../../base/slices.js";
-import type { Auth } from "../auth/auth-table.js";
-import { listUsers } from "../auth/listing.js";
-import { IndexCursor } from "../index/index-cursor.js";
-import { orderBy } from "../index/row-orders.js";
-import { type RowOrder, SortedRows } from "../index/sorted-rows.js";
-import type { HistoryImage, PortableLease } from "../kv-store.js";
-import { LEASE_TIMING, secondsPassed } from "../leases/beats.js";
-import type { Lease, LeaseImage } from "../leases/lease-table.js";
-import { isLogout } from "../leases/logout-leases.js";
-import { FIRST_KEY, OPEN_END, type Pair, revision } from "../model.js";
-import { eachPair } from "../operations/reply-pairs.js";
-import type { Mvcc } from "../versions/mvcc.js";
-import { Rows } from "../versions/rows.js";
-import { NO_ROW, type Row } from "../versions/versions.js";
+import { SLICE_UNITS } from "../../../base/slices.ts";
+import type { Auth } from "../auth/auth-table.ts";
+import { listUsers } from "../auth/listing.ts";
+import { IndexCursor } from "../index/index-cursor.ts";
+import { orderBy } from "../index/row-orders.ts";
+import { type RowOrder, SortedRows } from "../index/sorted-rows.ts";
+import type { HistoryImage, PortableLease } from "../kv-store.ts";
+import { LEASE_TIMING, secondsPassed } from "../leases/beats.ts";
+import type { Lease, LeaseImage } from "../leases/lease-table.ts";
+import { isLogout } from "../leases/logout-leases.ts";
+import { FIRST_KEY, OPEN_END, type Pair, revision } from "../model.ts";
+import { eachPair } from "../operations/reply-pairs.ts";
+import type { Mvcc } from "../versions/mvcc.ts";
+import { Rows } from "../versions/rows.ts";
+import { NO_ROW, type Row } from "../versions/versions.ts";
 
 /** Items, with undefined for each pause. */
 type Paced<T> = Generator<T | undefined, void>;

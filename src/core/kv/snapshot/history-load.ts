@@ -2,18 +2,18 @@
  * Builds a state from the history of another system, all at once. Each version brings its own numbers, because compaction may have
  * removed the versions before it, even the one that a deletion deleted.
  */
-import { AuthTable } from "../auth/auth-table.js";
-import { IndexCursor } from "../index/index-cursor.js";
-import type { KvStore } from "../kv-store.js";
-import { LEASE_TIMING } from "../leases/beats.js";
-import { FIRST_KEY, type LeaseId, NO_LEASE, OPEN_END, type Pair } from "../model.js";
-import { runToEnd } from "../operations/budget.js";
-import { Quota } from "../operations/quota.js";
-import { SESSION_LIMITS, SessionTable } from "../sessions/session-table.js";
-import { Mvcc } from "../versions/mvcc.js";
-import { Reclaimer } from "../versions/reclaim.js";
-import { NO_BYTES, NO_ROW, type Row } from "../versions/versions.js";
-import type { RestoredState } from "./snapshot-restore.js";
+import { AuthTable } from "../auth/auth-table.ts";
+import { IndexCursor } from "../index/index-cursor.ts";
+import type { KvStore } from "../kv-store.ts";
+import { LEASE_TIMING } from "../leases/beats.ts";
+import { FIRST_KEY, type LeaseId, NO_LEASE, OPEN_END, type Pair } from "../model.ts";
+import { runToEnd } from "../operations/budget.ts";
+import { Quota } from "../operations/quota.ts";
+import { SESSION_LIMITS, SessionTable } from "../sessions/session-table.ts";
+import { Mvcc } from "../versions/mvcc.ts";
+import { Reclaimer } from "../versions/reclaim.ts";
+import { NO_BYTES, NO_ROW, type Row } from "../versions/versions.ts";
+import type { RestoredState } from "./snapshot-restore.ts";
 
 /** The slot that a loaded store has applied. Slot 0 is that of the empty store. */
 const LOADED_SLOT = 1;

@@ -1,7 +1,7 @@
 /** Snapshots in the versions that are only read, as 0.8.0 wrote them of one store. Each holds what its version brought. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { chunksOf, restoreFrom } from "../testing/kit.js";
+import { chunksOf, restoreFrom } from "../testing/kit.ts";
 
 const SNAPSHOTS = [
   {

@@ -2,24 +2,24 @@
  * Rebuilds a state from the chunks of a read view, in slices. The result is used only if all counts and the recomputed state hash match the
  * header. Anything else throws SnapshotFailure, and the caller drops the attempt. Only torn sessions excuse the hash, if the caller mends them.
  */
-import { assert, present } from "../../../base/assert.js";
-import { ByteReader, concatBytes, EMPTY_BYTES, MalformedBytes } from "../../../base/bytes.js";
-import { AuthTable } from "../auth/auth-table.js";
-import { readItem } from "../auth/codec.js";
-import { type Caller, NOBODY } from "../auth/model.js";
-import { LEAF_KEYS_MAX } from "../index/index-leaves.js";
-import type { KvStore, Restore } from "../kv-store.js";
-import { LEASE_OVERHEAD_BYTES } from "../limits.js";
-import { leaseId, sessionId } from "../model.js";
-import { readSecret } from "../operations/command.js";
-import { Quota } from "../operations/quota.js";
-import { REPLY_STATE, Session } from "../sessions/session.js";
-import { type SessionLimits, SessionTable } from "../sessions/session-table.js";
-import type { Mend } from "../torn-sessions.js";
-import { addFreed } from "../versions/event-log.js";
-import { Mvcc } from "../versions/mvcc.js";
-import { NumberTable } from "../versions/number-table.js";
-import { NO_BYTES, NO_ROW, type Row, TOMBSTONE } from "../versions/versions.js";
+import { assert, present } from "../../../base/assert.ts";
+import { ByteReader, concatBytes, EMPTY_BYTES, MalformedBytes } from "../../../base/bytes.ts";
+import { AuthTable } from "../auth/auth-table.ts";
+import { readItem } from "../auth/codec.ts";
+import { type Caller, NOBODY } from "../auth/model.ts";
+import { LEAF_KEYS_MAX } from "../index/index-leaves.ts";
+import type { KvStore, Restore } from "../kv-store.ts";
+import { LEASE_OVERHEAD_BYTES } from "../limits.ts";
+import { leaseId, sessionId } from "../model.ts";
+import { readSecret } from "../operations/command.ts";
+import { Quota } from "../operations/quota.ts";
+import { REPLY_STATE, Session } from "../sessions/session.ts";
+import { type SessionLimits, SessionTable } from "../sessions/session-table.ts";
+import type { Mend } from "../torn-sessions.ts";
+import { addFreed } from "../versions/event-log.ts";
+import { Mvcc } from "../versions/mvcc.ts";
+import { NumberTable } from "../versions/number-table.ts";
+import { NO_BYTES, NO_ROW, type Row, TOMBSTONE } from "../versions/versions.ts";
 import {
   ALARMS_VERSION,
   BEATS_VERSION,
@@ -37,7 +37,7 @@ import {
   USERS_VERSION,
   VERSION_FLAG,
   VERSION_FLAGS_KNOWN,
-} from "./snapshot-format.js";
+} from "./snapshot-format.ts";
 
 type Header = {
   readonly version: number;

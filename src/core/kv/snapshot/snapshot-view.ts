@@ -3,22 +3,22 @@
  * never changed, so a pin keeps them; sessions are copied before they change. Never changes the state.
  */
 
-import { assert } from "../../../base/assert.js";
-import { ByteWriter } from "../../../base/bytes.js";
-import type { Hash64 } from "../../../base/hash64.js";
-import type { AuthTable } from "../auth/auth-table.js";
-import { type AuthItem, writeItem } from "../auth/codec.js";
-import { IndexCursor } from "../index/index-cursor.js";
-import type { ReadView } from "../kv-store.js";
-import type { LeaseImage } from "../leases/lease-table.js";
-import { SNAPSHOT_CHUNK_BYTES } from "../limits.js";
-import { FIRST_KEY, OPEN_END, type Pin, type Revision, revision, type SessionId } from "../model.js";
-import type { Budget } from "../operations/budget.js";
-import type { Quota } from "../operations/quota.js";
-import type { SessionImage, SessionTable } from "../sessions/session-table.js";
-import type { Mvcc } from "../versions/mvcc.js";
-import { NumberTable } from "../versions/number-table.js";
-import { NO_ROW, type Row, TOMBSTONE } from "../versions/versions.js";
+import { assert } from "../../../base/assert.ts";
+import { ByteWriter } from "../../../base/bytes.ts";
+import type { Hash64 } from "../../../base/hash64.ts";
+import type { AuthTable } from "../auth/auth-table.ts";
+import { type AuthItem, writeItem } from "../auth/codec.ts";
+import { IndexCursor } from "../index/index-cursor.ts";
+import type { ReadView } from "../kv-store.ts";
+import type { LeaseImage } from "../leases/lease-table.ts";
+import { SNAPSHOT_CHUNK_BYTES } from "../limits.ts";
+import { FIRST_KEY, OPEN_END, type Pin, type Revision, revision, type SessionId } from "../model.ts";
+import type { Budget } from "../operations/budget.ts";
+import type { Quota } from "../operations/quota.ts";
+import type { SessionImage, SessionTable } from "../sessions/session-table.ts";
+import type { Mvcc } from "../versions/mvcc.ts";
+import { NumberTable } from "../versions/number-table.ts";
+import { NO_ROW, type Row, TOMBSTONE } from "../versions/versions.ts";
 import {
   CHUNK_KIND,
   EVENTS_PER_RECORD,
@@ -27,7 +27,7 @@ import {
   SNAPSHOT_VERSION,
   VERSION_FIELDS_BYTES,
   VERSION_FLAG,
-} from "./snapshot-format.js";
+} from "./snapshot-format.ts";
 
 /** The state that the view shows. */
 export type ViewSource = {

@@ -2,9 +2,9 @@
  * Random requests from a seed, drawn so that they meet: few keys, of few bytes, prefixes of one another, with zeros and 0xFF;
  * revisions around now; every option and every refusal.
  */
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import { nextChance, nextInt, type Prng } from "../../../base/prng.js";
-import { SESSION_SECRET_BYTES } from "../limits.js";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import { nextChance, nextInt, type Prng } from "../../../base/prng.ts";
+import { SESSION_SECRET_BYTES } from "../limits.ts";
 import {
   type Compare,
   type DeleteRangeRequest,
@@ -15,8 +15,8 @@ import {
   type RangeRequest,
   sessionId,
   type TxnRequest,
-} from "../model.js";
-import type { Command } from "../operations/command.js";
+} from "../model.ts";
+import type { Command } from "../operations/command.ts";
 
 const KEY_BYTES = [0, 0x61, 0x62, 0x63, 0xff];
 

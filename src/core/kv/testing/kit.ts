@@ -1,17 +1,17 @@
 /** Small tools of the tests of the store: batches, recorded replies, snapshots to and fro. */
 import { deepEqual } from "node:assert/strict";
-import { compareBytes } from "../../../base/bytes.js";
-import { utf8Encode } from "../../../base/utf8.js";
-import type { HistoryReader, KvStore, ReadView, Restore } from "../kv-store.js";
-import type { Lease, LeaseImage } from "../leases/lease-table.js";
-import type { OperationResult } from "../model.js";
-import { type HistoryEvent, NO_SESSION, type SessionId } from "../model.js";
-import { BatchBuilder } from "../operations/batch.js";
-import { type Command, encodeCommand } from "../operations/command.js";
-import type { Reply, ReplySink } from "../operations/reply.js";
-import { eachPair } from "../operations/reply-pairs.js";
-import { SESSION_LIMITS, type SessionLimits } from "../sessions/session-table.js";
-import { Store } from "../store.js";
+import { compareBytes } from "../../../base/bytes.ts";
+import { utf8Encode } from "../../../base/utf8.ts";
+import type { HistoryReader, KvStore, ReadView, Restore } from "../kv-store.ts";
+import type { Lease, LeaseImage } from "../leases/lease-table.ts";
+import type { OperationResult } from "../model.ts";
+import { type HistoryEvent, NO_SESSION, type SessionId } from "../model.ts";
+import { BatchBuilder } from "../operations/batch.ts";
+import { type Command, encodeCommand } from "../operations/command.ts";
+import type { Reply, ReplySink } from "../operations/reply.ts";
+import { eachPair } from "../operations/reply-pairs.ts";
+import { SESSION_LIMITS, type SessionLimits } from "../sessions/session-table.ts";
+import { Store } from "../store.ts";
 
 export type Request = { readonly session: number; readonly seq: number; readonly firstUnacked: number; readonly command: Command };
 export type Heard = { readonly session: number; readonly seq: number; readonly reply: Reply };

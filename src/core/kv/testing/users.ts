@@ -1,17 +1,17 @@
 /** For tests with users: commands under a caller, and random changes of users. */
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import { LEVEL_MAX } from "../../../base/levels.js";
-import { nextChance, nextInt, type Prng } from "../../../base/prng.js";
-import { type AuthChange, type Caller, NOBODY, OPERATOR, type Permission } from "../auth/model.js";
-import { stampOf } from "../auth/rights.js";
-import type { KvStore } from "../kv-store.js";
-import { sessionId } from "../model.js";
-import { BatchBuilder } from "../operations/batch.js";
-import { type Command, encodeCommand, encodeSigned, type Signature } from "../operations/command.js";
-import type { Reply } from "../operations/reply.js";
-import { Store } from "../store.js";
-import { randomKey } from "./generate.js";
-import { bytes, type Heard, Recorder, type Request } from "./kit.js";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import { LEVEL_MAX } from "../../../base/levels.ts";
+import { nextChance, nextInt, type Prng } from "../../../base/prng.ts";
+import { type AuthChange, type Caller, NOBODY, OPERATOR, type Permission } from "../auth/model.ts";
+import { stampOf } from "../auth/rights.ts";
+import type { KvStore } from "../kv-store.ts";
+import { sessionId } from "../model.ts";
+import { BatchBuilder } from "../operations/batch.ts";
+import { type Command, encodeCommand, encodeSigned, type Signature } from "../operations/command.ts";
+import type { Reply } from "../operations/reply.ts";
+import { Store } from "../store.ts";
+import { randomKey } from "./generate.ts";
+import { bytes, type Heard, Recorder, type Request } from "./kit.ts";
 
 export function signedPayload(signature: Signature, { session, seq, firstUnacked, command }: Request): Uint8Array {
   const builder = new BatchBuilder();

@@ -2,8 +2,8 @@
  * A table of equal cells of words, outside the V8 heap. Freed cells are used again. The table shrinks from its end: the last cell moves
  * into a free one, and its owner is told. Cell 0 is never handed out, and holds zeros.
  */
-import { assert } from "../../../base/assert.js";
-import { Chunks } from "./chunks.js";
+import { assert } from "../../../base/assert.ts";
+import { Chunks } from "./chunks.ts";
 
 export const NO_CELL = 0;
 

@@ -2,7 +2,7 @@
  * The memory of a table, in equal chunks. The allocator keeps small arrays when they are freed, and values could not use them. So all but
  * the first chunks are parts of large blocks, which go back to the system. A part of a block takes no memory until it is written.
  */
-import { MAPPED_BYTES } from "../../../base/native.js";
+import { MAPPED_BYTES } from "../../../base/native.ts";
 
 /** The chunks up to here are arrays of their own: a small store needs no block. */
 const SMALL_BYTES = 1024 * 1024;

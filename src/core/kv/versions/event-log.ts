@@ -3,9 +3,9 @@
  * Watches read it, and compaction walks it.
  * Each chunk stores the total freed by compacting up to it, so that a compaction can be accounted at once and reclaimed later, in slices.
  */
-import { assert } from "../../../base/assert.js";
-import { HashSum } from "./state-hash.js";
-import type { Row, Versions } from "./versions.js";
+import { assert } from "../../../base/assert.ts";
+import { HashSum } from "./state-hash.ts";
+import type { Row, Versions } from "./versions.ts";
 
 const CHUNK_EVENTS = 1024;
 

@@ -2,12 +2,12 @@
  * Reads the history event by event, for watches.
  * It never changes the state; a following reader only delays the reclaiming of unread events.
  */
-import { assert } from "../../../base/assert.js";
-import type { EventsWanted, HistoryReader, PinnedPairs } from "../kv-store.js";
-import { type HistoryEvent, type Pair, type PairList, revision } from "../model.js";
-import type { Mvcc } from "./mvcc.js";
-import { Rows } from "./rows.js";
-import { NO_BYTES, NO_ROW, type Row } from "./versions.js";
+import { assert } from "../../../base/assert.ts";
+import type { EventsWanted, HistoryReader, PinnedPairs } from "../kv-store.ts";
+import { type HistoryEvent, type Pair, type PairList, revision } from "../model.ts";
+import type { Mvcc } from "./mvcc.ts";
+import { Rows } from "./rows.ts";
+import { NO_BYTES, NO_ROW, type Row } from "./versions.ts";
 
 /** The events that take as long as a short slice. */
 const SLICE_EVENTS = 1000;

@@ -1,9 +1,9 @@
 /** A walk over the keys, and the history of one, while a command that deletes all of them is under way: they show the state before it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FIRST_KEY, NO_SESSION, OPEN_END } from "../model.js";
-import { Store } from "../store.js";
-import { bytes, DEAF, payloadOf, put } from "../testing/kit.js";
+import { FIRST_KEY, NO_SESSION, OPEN_END } from "../model.ts";
+import { Store } from "../store.ts";
+import { bytes, DEAF, payloadOf, put } from "../testing/kit.ts";
 
 const KEYS = 5000;
 

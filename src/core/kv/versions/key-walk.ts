@@ -2,11 +2,11 @@
  * Walks the current keys in order, including deleted ones that are still in the history, and lists a key's earlier versions.
  * It never shows a partly applied command, and never changes anything.
  */
-import { IndexCursor } from "../index/index-cursor.js";
-import type { KeyVersion, KeyWalk } from "../kv-store.js";
-import { revision } from "../model.js";
-import type { Mvcc } from "./mvcc.js";
-import { NO_BYTES, NO_ROW, type Row } from "./versions.js";
+import { IndexCursor } from "../index/index-cursor.ts";
+import type { KeyVersion, KeyWalk } from "../kv-store.ts";
+import { revision } from "../model.ts";
+import type { Mvcc } from "./mvcc.ts";
+import { NO_BYTES, NO_ROW, type Row } from "./versions.ts";
 
 export class IndexWalk implements KeyWalk {
   state: KeyWalk["state"] = "none";

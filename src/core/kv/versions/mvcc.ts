@@ -3,16 +3,16 @@
  * command of several writes is atomic because reads see nothing above `visibleRevision`, and `undo` takes back writes that are not visible
  * yet. Knows no commands, sessions or quotas.
  */
-import { assert } from "../../../base/assert.js";
-import { KeyIndex } from "../index/key-index.js";
-import { LeaseTable } from "../leases/lease-table.js";
-import { EMPTY_REVISION, type LeaseId, type Pair, type Pin, revision } from "../model.js";
-import type { Budget, Sliced } from "../operations/budget.js";
-import { addFreed, EventLog, subtractFreed } from "./event-log.js";
-import { Pins } from "./pins.js";
-import { RangeCounts } from "./range-counts.js";
-import { HashSum } from "./state-hash.js";
-import { NO_BYTES, NO_ROW, type Row, Versions } from "./versions.js";
+import { assert } from "../../../base/assert.ts";
+import { KeyIndex } from "../index/key-index.ts";
+import { LeaseTable } from "../leases/lease-table.ts";
+import { EMPTY_REVISION, type LeaseId, type Pair, type Pin, revision } from "../model.ts";
+import type { Budget, Sliced } from "../operations/budget.ts";
+import { addFreed, EventLog, subtractFreed } from "./event-log.ts";
+import { Pins } from "./pins.ts";
+import { RangeCounts } from "./range-counts.ts";
+import { HashSum } from "./state-hash.ts";
+import { NO_BYTES, NO_ROW, type Row, Versions } from "./versions.ts";
 
 /** The work of visiting one event, in units of a budget. */
 const EVENT_UNITS = 0.2;

@@ -1,4 +1,4 @@
-import { Chunks } from "./chunks.js";
+import { Chunks } from "./chunks.ts";
 
 const CHUNK_BITS = 12;
 const CHUNK_LENGTH = 1 << CHUNK_BITS;

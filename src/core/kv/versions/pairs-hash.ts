@@ -1,7 +1,7 @@
 /** The checksum of HashKV: of the pairs at one revision, computed from their stored bytes. */
-import { crc32 } from "../../../base/native.js";
-import type { Found } from "../model.js";
-import { HASH_SEED, ItemHasher } from "./state-hash.js";
+import { crc32 } from "../../../base/native.ts";
+import type { Found } from "../model.ts";
+import { HASH_SEED, ItemHasher } from "./state-hash.ts";
 
 const NEVER_COMPACTED = -1;
 

@@ -2,7 +2,7 @@
  * Pins keep compacted versions in memory for those who still read them. They belong to one server, and delay only the reclaiming:
  * no reply, hash or snapshot depends on them.
  */
-import type { Pin } from "../model.js";
+import type { Pin } from "../model.ts";
 
 export class Pins {
   /** Each pin, with its revision. */

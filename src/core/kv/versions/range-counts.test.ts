@@ -1,11 +1,11 @@
 /** Lists in pages over a real store: the counts are right, and the work is in proportion to the keys. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { concatBytes } from "../../../base/bytes.js";
-import type { KvStore } from "../kv-store.js";
-import { FIRST_KEY, OPEN_END, prefixEnd, type RangeRequest, type RangeResult } from "../model.js";
-import { Store } from "../store.js";
-import { bytes, put, run } from "../testing/kit.js";
+import { concatBytes } from "../../../base/bytes.ts";
+import type { KvStore } from "../kv-store.ts";
+import { FIRST_KEY, OPEN_END, prefixEnd, type RangeRequest, type RangeResult } from "../model.ts";
+import { Store } from "../store.ts";
+import { bytes, put, run } from "../testing/kit.ts";
 
 const PREFIX = { key: bytes("k"), rangeEnd: prefixEnd(bytes("k")) };
 

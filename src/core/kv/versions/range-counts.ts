@@ -2,7 +2,7 @@
  * Remembers how many keys follow the pages that were read last. Each page of a list comes with the count of all later keys, so
  * without this a list would cost the square of its length. It is no part of the state: a count at a visible revision never changes.
  */
-import { byteString } from "../../../base/bytes.js";
+import { byteString } from "../../../base/bytes.ts";
 
 /** More lists than this are rarely under way at once. The oldest count is forgotten first. */
 const COUNTS_MAX = 4096;

@@ -3,8 +3,8 @@
  * and shrinks the tables when their free rows and leaves are needed for values.
  * Its timing affects only the memory layout, never a reply, a hash or a snapshot.
  */
-import type { Mvcc } from "./mvcc.js";
-import { type Page, recordBytes } from "./slab.js";
+import type { Mvcc } from "./mvcc.ts";
+import { type Page, recordBytes } from "./slab.ts";
 
 /** Pages are emptied while more than this share of their bytes is free, or more than the server has left. */
 const FREE_SHARE_MAX = 0.25;

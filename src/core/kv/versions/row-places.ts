@@ -3,8 +3,8 @@
  * Usually its cell has the same number. When the table shrinks below that number, the row becomes a guest in a lower cell, whose own
  * number then names no row. When the table grows over it again, the guest goes home.
  */
-import { type Cells, NO_CELL } from "./cells.js";
-import { NumberTable } from "./number-table.js";
+import { type Cells, NO_CELL } from "./cells.ts";
+import { NumberTable } from "./number-table.ts";
 
 /** Two more numbers for each row, which take memory only where they are used. Cell `n` has those at 2n and 2n + 1. */
 export type Column = Pick<NumberTable, "get" | "set">;

@@ -1,7 +1,7 @@
 /** A list of pairs as the numbers of their versions: four bytes each, however large the pairs are. */
-import type { Found, Pair, PairList, Pin } from "../model.js";
-import type { Mvcc } from "./mvcc.js";
-import { NO_ROW, type Row } from "./versions.js";
+import type { Found, Pair, PairList, Pin } from "../model.ts";
+import type { Mvcc } from "./mvcc.ts";
+import { NO_ROW, type Row } from "./versions.ts";
 
 /** The longest array that V8 keeps on its heap, where it is cheap. */
 const ROWS_MIN = 16;

@@ -1,15 +1,15 @@
 /** The tables give back the rows and leaves of compacted versions when values need the memory, and nothing that a client sees changes. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_MAX } from "../../../base/levels.js";
-import { nextChance, nextInt, seedPrng } from "../../../base/prng.js";
-import { SEED, SLOW, sized } from "../../../base/testing/run-settings.js";
-import type { KvStore } from "../kv-store.js";
-import { FIRST_KEY, leaseId, OPEN_END } from "../model.js";
-import type { Command } from "../operations/command.js";
-import { Store } from "../store.js";
-import { bytes, chunksOf, eventsOf, restoreFrom, run, unlisted } from "../testing/kit.js";
-import { Chunks } from "./chunks.js";
+import { LEVEL_MAX } from "../../../base/levels.ts";
+import { nextChance, nextInt, seedPrng } from "../../../base/prng.ts";
+import { SEED, SLOW, sized } from "../../../base/testing/run-settings.ts";
+import type { KvStore } from "../kv-store.ts";
+import { FIRST_KEY, leaseId, OPEN_END } from "../model.ts";
+import type { Command } from "../operations/command.ts";
+import { Store } from "../store.ts";
+import { bytes, chunksOf, eventsOf, restoreFrom, run, unlisted } from "../testing/kit.ts";
+import { Chunks } from "./chunks.ts";
 
 const ALL = { key: FIRST_KEY, rangeEnd: OPEN_END };
 const MIB = 1024 * 1024;

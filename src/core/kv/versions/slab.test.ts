@@ -3,7 +3,7 @@ import { equal } from "node:assert/strict";
 import crypto from "node:crypto";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { LARGE_PAGE_BYTES, OWN_PAGE_SHARE, PAGE_BYTES, Slab } from "./slab.js";
+import { LARGE_PAGE_BYTES, OWN_PAGE_SHARE, PAGE_BYTES, Slab } from "./slab.ts";
 
 const OWN_PAGE_BYTES = PAGE_BYTES * OWN_PAGE_SHARE;
 

@@ -3,8 +3,8 @@
  * and pages that are mostly free are emptied by moving their live records (`reclaim.ts`). A record's location is not part of the replicated
  * state: nothing here may influence a reply.
  */
-import { assert } from "../../../base/assert.js";
-import { MAPPED_BYTES, touchElsewhere, uncleared } from "../../../base/native.js";
+import { assert } from "../../../base/assert.ts";
+import { MAPPED_BYTES, touchElsewhere, uncleared } from "../../../base/native.ts";
 
 /** A page. Its records are found through their owners, or by walking it from the start. */
 export type Page = {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ItemHasher } from "./state-hash.js";
+import { ItemHasher } from "./state-hash.ts";
 
 test("many words at once hash as they do one by one", () => {
   const words = Int32Array.from({ length: 10_000 }, (_, i) => Math.imul(i * i + 1, 0x9e3779b1)).subarray(1);

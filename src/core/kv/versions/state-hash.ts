@@ -3,8 +3,8 @@
  * adding what appears and subtracting what goes, and equal states have equal hashes. The mixing is MurmurHash3's with a second lane of
  * other constants; it detects accidental divergence, but does not resist deliberate collisions.
  */
-import { LONG_BYTES, mixLong } from "../../../base/hash-lanes.js";
-import { type Hash64, hash64 } from "../../../base/hash64.js";
+import { LONG_BYTES, mixLong } from "../../../base/hash-lanes.ts";
+import { type Hash64, hash64 } from "../../../base/hash64.ts";
 
 const floats = new Float64Array(1);
 const floatWords = new Int32Array(floats.buffer);

@@ -1,12 +1,12 @@
 /** A delete needs little memory, whatever its keys: when it is applied, when its snapshot is loaded, and when it is compacted. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_MAX } from "../../../base/levels.js";
-import { SLOW } from "../../../base/testing/run-settings.js";
-import type { KvStore } from "../kv-store.js";
-import { FIRST_KEY, OPEN_END } from "../model.js";
-import { Store } from "../store.js";
-import { bytes, chunksOf, eventsOf, put, restoreFrom, run } from "../testing/kit.js";
+import { LEVEL_MAX } from "../../../base/levels.ts";
+import { SLOW } from "../../../base/testing/run-settings.ts";
+import type { KvStore } from "../kv-store.ts";
+import { FIRST_KEY, OPEN_END } from "../model.ts";
+import { Store } from "../store.ts";
+import { bytes, chunksOf, eventsOf, put, restoreFrom, run } from "../testing/kit.ts";
 
 const ALL = { key: FIRST_KEY, rangeEnd: OPEN_END };
 /** A tombstone's 16 bytes, and its event. */

@@ -2,9 +2,9 @@
  * What a tombstone adds to the row of the put that it ends: its revision and its hash. So a delete needs 16 bytes for each key, however
  * long that is, and a store that fits into the memory can be deleted there.
  */
-import type { Column, RowPlaces } from "./row-places.js";
-import { copyBytes, RECORD_HEADER_BYTES, recordBytes } from "./slab.js";
-import { HASH_SEED, ItemHasher } from "./state-hash.js";
+import type { Column, RowPlaces } from "./row-places.ts";
+import { copyBytes, RECORD_HEADER_BYTES, recordBytes } from "./slab.ts";
+import { HASH_SEED, ItemHasher } from "./state-hash.ts";
 
 const WORD = 2 ** 32;
 

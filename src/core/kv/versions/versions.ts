@@ -5,15 +5,15 @@
  * was freed since is recognised by its revision, which is then higher than the holder's, or by `RowPlaces.isLent`.
  * No JavaScript object per version, ever.
  */
-import { assert } from "../../../base/assert.js";
-import { compareSpans, type Span } from "../../../base/native.js";
-import { VERSION_OVERHEAD_BYTES } from "../limits.js";
-import type { Found } from "../model.js";
-import { Cells } from "./cells.js";
-import { RowPlaces } from "./row-places.js";
-import { copyBytes, RECORD_HEADER_BYTES, recordBytes, Slab } from "./slab.js";
-import { HASH_SEED, ItemHasher } from "./state-hash.js";
-import { Tombstones } from "./tombstones.js";
+import { assert } from "../../../base/assert.ts";
+import { compareSpans, type Span } from "../../../base/native.ts";
+import { VERSION_OVERHEAD_BYTES } from "../limits.ts";
+import type { Found } from "../model.ts";
+import { Cells } from "./cells.ts";
+import { RowPlaces } from "./row-places.ts";
+import { copyBytes, RECORD_HEADER_BYTES, recordBytes, Slab } from "./slab.ts";
+import { HASH_SEED, ItemHasher } from "./state-hash.ts";
+import { Tombstones } from "./tombstones.ts";
 
 /** Names a version: the number of its row, plus TOMBSTONE for a tombstone. 0 means none. */
 export type Row = number;

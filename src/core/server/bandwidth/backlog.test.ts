@@ -1,8 +1,8 @@
 /** What a follower makes of its coordinator's report of full links, in virtual time. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../../sim/testing/test-cluster.js";
-import { present } from "../../../base/assert.js";
+import { TestCluster } from "../../../../sim/testing/test-cluster.ts";
+import { present } from "../../../base/assert.ts";
 
 test("a link's report that is not renewed expires, and writes are taken again", async () => {
   const cluster = await TestCluster.started(3);

@@ -2,15 +2,15 @@
  * Estimates how long a write waits for full links, and refuses it at once if that is too long (PROTOCOL §1.11). A write waits at its own
  * server, and then at the coordinator, which reports its queue. Only an overload that lasts may refuse a write (links/congestion.ts).
  */
-import { formatBytes } from "../../../base/quantities.js";
-import { MICROS_A_SECOND } from "../../../base/time.js";
-import { ofBestQuorum, otherVoters, peersAtLevel } from "../../../paxos/replica.js";
-import type { Address, Micros } from "../../../paxos/terms/ids.js";
-import type { LinkReport } from "../../../paxos/terms/message.js";
-import type { Lifecycle } from "../lifecycle/lifecycle.js";
-import type { ReplicaDriver } from "../loop/replica-driver.js";
-import type { Proposals } from "../requests/proposals.js";
-import type { ServerOptions } from "../terms/server-options.js";
+import { formatBytes } from "../../../base/quantities.ts";
+import { MICROS_A_SECOND } from "../../../base/time.ts";
+import { ofBestQuorum, otherVoters, peersAtLevel } from "../../../paxos/replica.ts";
+import type { Address, Micros } from "../../../paxos/terms/ids.ts";
+import type { LinkReport } from "../../../paxos/terms/message.ts";
+import type { Lifecycle } from "../lifecycle/lifecycle.ts";
+import type { ReplicaDriver } from "../loop/replica-driver.ts";
+import type { Proposals } from "../requests/proposals.ts";
+import type { ServerOptions } from "../terms/server-options.ts";
 
 const CHECK_INTERVAL: Micros = MICROS_A_SECOND / 10;
 /** A report, and the overload that a refusal shows, count for this long. */

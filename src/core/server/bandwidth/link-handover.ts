@@ -2,12 +2,12 @@
  * Moves the office away from a coordinator whose links are the bottleneck (PROTOCOL §1.11). The links between followers are idle, so a
  * voter measures its own with padding, and reports them if they are much faster. A wrong guess costs an election, never agreement.
  */
-import { formatBytes } from "../../../base/quantities.js";
-import { MICROS_A_SECOND } from "../../../base/time.js";
-import { mayTakeOver, ofBestQuorum, otherVoters, peersAtLevel, votes } from "../../../paxos/replica.js";
-import type { Address, Micros } from "../../../paxos/terms/ids.js";
-import type { LinkReport } from "../../../paxos/terms/message.js";
-import { type Backlog, type BandwidthParts, SLOW_REPLICATION_REMEDY } from "./backlog.js";
+import { formatBytes } from "../../../base/quantities.ts";
+import { MICROS_A_SECOND } from "../../../base/time.ts";
+import { mayTakeOver, ofBestQuorum, otherVoters, peersAtLevel, votes } from "../../../paxos/replica.ts";
+import type { Address, Micros } from "../../../paxos/terms/ids.ts";
+import type { LinkReport } from "../../../paxos/terms/message.ts";
+import { type Backlog, type BandwidthParts, SLOW_REPLICATION_REMEDY } from "./backlog.ts";
 
 /** A probe must show this multiple of the coordinator's speed, so that equal links do not pass the office around. */
 const FASTER_BY = 4;

@@ -3,15 +3,15 @@
  * last beat, so that a new coordinator keeps the pace of the old one.
  */
 
-import { MICROS_A_SECOND } from "../../../base/time.js";
-import type { Micros } from "../../../paxos/terms/ids.js";
-import type { LeaseTiming } from "../../kv/leases/beats.js";
-import type { LeaseId } from "../../kv/model.js";
-import { type Command, encodeCommand } from "../../kv/operations/command.js";
-import type { Clock } from "../../ports/clock.js";
-import type { Applier } from "../loop/applier.js";
-import type { Write } from "../requests/write.js";
-import type { WriteQueue } from "../requests/write-queue.js";
+import { MICROS_A_SECOND } from "../../../base/time.ts";
+import type { Micros } from "../../../paxos/terms/ids.ts";
+import type { LeaseTiming } from "../../kv/leases/beats.ts";
+import type { LeaseId } from "../../kv/model.ts";
+import { type Command, encodeCommand } from "../../kv/operations/command.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Applier } from "../loop/applier.ts";
+import type { Write } from "../requests/write.ts";
+import type { WriteQueue } from "../requests/write-queue.ts";
 
 /** Renewals proposed and not answered yet. Others wait, so that they leave room for clients' writes. */
 export const RENEWALS_OPEN_MAX = 5000;

@@ -1,10 +1,10 @@
 /** Finds the leases that decided batches may end, without applying those (PROTOCOL §5.3, rule L10). */
-import { MalformedBytes } from "../../../base/bytes.js";
-import type { Batch } from "../../../paxos/terms/batch.js";
-import { NOBODY } from "../../kv/auth/model.js";
-import type { LeaseId } from "../../kv/model.js";
-import { BatchCursor } from "../../kv/operations/batch.js";
-import { COMMAND_TAG, type Command, decodeCommand, readSignature } from "../../kv/operations/command.js";
+import { MalformedBytes } from "../../../base/bytes.ts";
+import type { Batch } from "../../../paxos/terms/batch.ts";
+import { NOBODY } from "../../kv/auth/model.ts";
+import type { LeaseId } from "../../kv/model.ts";
+import { BatchCursor } from "../../kv/operations/batch.ts";
+import { COMMAND_TAG, type Command, decodeCommand, readSignature } from "../../kv/operations/command.ts";
 
 const TAGS: readonly unknown[] = [COMMAND_TAG.revokeLease, COMMAND_TAG.endLease, COMMAND_TAG.takeOverLeases];
 

@@ -1,10 +1,10 @@
 /** Answers find their calls, in whatever order and however often they come. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { fc } from "../../../base/testing/fast-check.js";
-import { leaseId } from "../../kv/model.js";
-import { StoreError } from "../terms/store-error.js";
-import { LeaseCalls } from "./lease-calls.js";
+import { fc } from "../../../base/testing/fast-check.ts";
+import { leaseId } from "../../kv/model.ts";
+import { StoreError } from "../terms/store-error.ts";
+import { LeaseCalls } from "./lease-calls.ts";
 
 const FIRST = 2 ** 47;
 const ALL = [...Array(12).keys()];

@@ -3,17 +3,17 @@
  * or does not reply. Each call gets the answer to its own question, exactly once.
  */
 
-import { partitionPoint } from "../../../base/arrays.js";
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import type { Address, Micros } from "../../../paxos/terms/ids.js";
-import type { LeaseId } from "../../kv/model.js";
-import type { Clock } from "../../ports/clock.js";
-import type { ReplicaDriver } from "../loop/replica-driver.js";
-import { StoreError } from "../terms/store-error.js";
-import type { Situation } from "../terms/wait-policy.js";
-import { type Waiter, Waiters } from "../terms/waiters.js";
-import { type LeaseAnswer, type LeaseQuestion, QUESTIONS_MAX } from "./lease-messages.js";
-import { ASK_AGAIN_MS } from "./lease-office.js";
+import { partitionPoint } from "../../../base/arrays.ts";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import type { Address, Micros } from "../../../paxos/terms/ids.ts";
+import type { LeaseId } from "../../kv/model.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { ReplicaDriver } from "../loop/replica-driver.ts";
+import { StoreError } from "../terms/store-error.ts";
+import type { Situation } from "../terms/wait-policy.ts";
+import { type Waiter, Waiters } from "../terms/waiters.ts";
+import { type LeaseAnswer, type LeaseQuestion, QUESTIONS_MAX } from "./lease-messages.ts";
+import { ASK_AGAIN_MS } from "./lease-office.ts";
 
 export interface LeaseWaiter extends Waiter {
   /** Null: there is no such lease. After a renewal, the full time to live, which the holder counts from when it sent the request. */

@@ -1,12 +1,12 @@
 /** The lease clock by hand: when leases become overdue, what renewals, stalls and take-overs change, and how little work a tick does. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import type { KvStore } from "../../kv/kv-store.js";
-import type { Lease } from "../../kv/leases/lease-table.js";
-import { leaseId } from "../../kv/model.js";
-import { Store } from "../../kv/store.js";
-import { DEAF, payloadOf, run } from "../../kv/testing/kit.js";
-import { END_AGAIN_MS, END_LATE_MS, ENDS_OPEN_MAX, LeaseClock } from "./lease-clock.js";
+import type { KvStore } from "../../kv/kv-store.ts";
+import type { Lease } from "../../kv/leases/lease-table.ts";
+import { leaseId } from "../../kv/model.ts";
+import { Store } from "../../kv/store.ts";
+import { DEAF, payloadOf, run } from "../../kv/testing/kit.ts";
+import { END_AGAIN_MS, END_LATE_MS, ENDS_OPEN_MAX, LeaseClock } from "./lease-clock.ts";
 
 const PING_MS = 100;
 const TICK_MS = 25;

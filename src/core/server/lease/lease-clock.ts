@@ -6,12 +6,12 @@
  * A renewal therefore only notes the new expiry, a million leases need no scan, and all work is bounded.
  */
 
-import { MICROS_A_MILLI, MICROS_A_SECOND } from "../../../base/time.js";
-import type { Micros } from "../../../paxos/terms/ids.js";
-import type { Leases } from "../../kv/kv-store.js";
-import { LEASE_TIMING, type LeaseTiming, secondsPassed } from "../../kv/leases/beats.js";
-import type { Lease, LeaseImage, LeaseListener } from "../../kv/leases/lease-table.js";
-import type { Clock } from "../../ports/clock.js";
+import { MICROS_A_MILLI, MICROS_A_SECOND } from "../../../base/time.ts";
+import type { Micros } from "../../../paxos/terms/ids.ts";
+import type { Leases } from "../../kv/kv-store.ts";
+import { LEASE_TIMING, type LeaseTiming, secondsPassed } from "../../kv/leases/beats.ts";
+import type { Lease, LeaseImage, LeaseListener } from "../../kv/leases/lease-table.ts";
+import type { Clock } from "../../ports/clock.ts";
 
 /**
  * An End is proposed this much late (rule L5): clients of etcd count from the answer to their renewal, which may take half a second, and

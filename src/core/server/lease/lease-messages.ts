@@ -1,6 +1,6 @@
 /** The payloads of LeaseAsk and LeaseAnswer: questions about leases, those of one turn as one message, and what the coordinator says. */
-import { ByteReader, ByteWriter, MalformedBytes } from "../../../base/bytes.js";
-import { type LeaseId, leaseId } from "../../kv/model.js";
+import { ByteReader, ByteWriter, MalformedBytes } from "../../../base/bytes.ts";
+import { type LeaseId, leaseId } from "../../kv/model.ts";
 
 /** The most questions in one message. */
 export const QUESTIONS_MAX = 10_000;

@@ -1,13 +1,13 @@
 /** LeaseOffice over a real store. The test decides when entries are applied, and how read rounds end. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { TestClock } from "../../../../sim/testing/test-clock.js";
-import { leaseId, NO_SESSION } from "../../kv/model.js";
-import { type Command, decodeCommand } from "../../kv/operations/command.js";
-import { Store } from "../../kv/store.js";
-import { DEAF, payloadOf } from "../../kv/testing/kit.js";
-import { seededRandom } from "../../storage/testing/storage-world.js";
-import { LeaseOffice, QUESTIONS_WAITING_MAX } from "./lease-office.js";
+import { TestClock } from "../../../../sim/testing/test-clock.ts";
+import { leaseId, NO_SESSION } from "../../kv/model.ts";
+import { type Command, decodeCommand } from "../../kv/operations/command.ts";
+import { Store } from "../../kv/store.ts";
+import { DEAF, payloadOf } from "../../kv/testing/kit.ts";
+import { seededRandom } from "../../storage/testing/storage-world.ts";
+import { LeaseOffice, QUESTIONS_WAITING_MAX } from "./lease-office.ts";
 
 const LEASE = leaseId(7n);
 

@@ -4,27 +4,27 @@
  * and for our own take-over entry (rule L3). After losing its ballot it answers nothing.
  */
 
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import { canPropose, isRising } from "../../../paxos/replica.js";
-import { type Address, type Micros, SLOT_ZERO, type Slot } from "../../../paxos/terms/ids.js";
-import type { KvStore } from "../../kv/kv-store.js";
-import { LEASE_TIMING, type LeaseTiming } from "../../kv/leases/beats.js";
-import type { Lease } from "../../kv/leases/lease-table.js";
-import type { LeaseId } from "../../kv/model.js";
-import { type Command, encodeCommand } from "../../kv/operations/command.js";
-import type { Clock } from "../../ports/clock.js";
-import type { Random } from "../../ports/random.js";
-import type { Applier } from "../loop/applier.js";
-import type { ReplicaDriver } from "../loop/replica-driver.js";
-import type { Recorder } from "../recording/recorder.js";
-import type { Reads } from "../requests/reads.js";
-import type { WriteQueue } from "../requests/write-queue.js";
-import { drawNonce } from "../terms/draws.js";
-import { BeatKeeper } from "./beat-keeper.js";
-import { endangeredBy } from "./endangered.js";
-import { LeaseClock } from "./lease-clock.js";
-import type { LeaseAnswer, LeaseQuestion } from "./lease-messages.js";
-import { takeOverBatch } from "./take-over.js";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import { canPropose, isRising } from "../../../paxos/replica.ts";
+import { type Address, type Micros, SLOT_ZERO, type Slot } from "../../../paxos/terms/ids.ts";
+import type { KvStore } from "../../kv/kv-store.ts";
+import { LEASE_TIMING, type LeaseTiming } from "../../kv/leases/beats.ts";
+import type { Lease } from "../../kv/leases/lease-table.ts";
+import type { LeaseId } from "../../kv/model.ts";
+import { type Command, encodeCommand } from "../../kv/operations/command.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Random } from "../../ports/random.ts";
+import type { Applier } from "../loop/applier.ts";
+import type { ReplicaDriver } from "../loop/replica-driver.ts";
+import type { Recorder } from "../recording/recorder.ts";
+import type { Reads } from "../requests/reads.ts";
+import type { WriteQueue } from "../requests/write-queue.ts";
+import { drawNonce } from "../terms/draws.ts";
+import { BeatKeeper } from "./beat-keeper.ts";
+import { endangeredBy } from "./endangered.ts";
+import { LeaseClock } from "./lease-clock.ts";
+import type { LeaseAnswer, LeaseQuestion } from "./lease-messages.ts";
+import { takeOverBatch } from "./take-over.ts";
 
 /** A question without an answer is asked again after this. Also how long a take-over may take. */
 export const ASK_AGAIN_MS = 1000;

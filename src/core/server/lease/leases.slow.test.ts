@@ -4,15 +4,15 @@
  */
 import { deepEqual, equal, ok, throws } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { TestCluster } from "../../../../sim/testing/test-cluster.js";
-import { present } from "../../../base/assert.js";
-import { LEVEL_MAX, LEVEL_SERVING } from "../../../base/levels.js";
-import { utf8Encode } from "../../../base/utf8.js";
-import { leaseId } from "../../kv/model.js";
-import type { Command } from "../../kv/operations/command.js";
-import type { Reply } from "../../kv/operations/reply.js";
-import type { ServerConfig } from "../terms/config.js";
-import { readQuestions, writeAnswers } from "./lease-messages.js";
+import { TestCluster } from "../../../../sim/testing/test-cluster.ts";
+import { present } from "../../../base/assert.ts";
+import { LEVEL_MAX, LEVEL_SERVING } from "../../../base/levels.ts";
+import { utf8Encode } from "../../../base/utf8.ts";
+import { leaseId } from "../../kv/model.ts";
+import type { Command } from "../../kv/operations/command.ts";
+import type { Reply } from "../../kv/operations/reply.ts";
+import type { ServerConfig } from "../terms/config.ts";
+import { readQuestions, writeAnswers } from "./lease-messages.ts";
 
 const LEASE = leaseId(7n);
 const KEY = utf8Encode("held");

@@ -2,20 +2,20 @@
  * One server's lease service: its clients' calls, and the coordinator's duties while it coordinates.
  * Two messages pass between servers: LeaseAsk to the coordinator, and LeaseAnswer back.
  */
-import { MalformedBytes } from "../../../base/bytes.js";
-import type { Address } from "../../../paxos/terms/ids.js";
-import type { LeaseAnswer as AnswerMessage, LeaseAsk } from "../../../paxos/terms/message.js";
-import type { LeaseId } from "../../kv/model.js";
-import type { Lifecycle } from "../lifecycle/lifecycle.js";
-import type { ReplicaDriver } from "../loop/replica-driver.js";
-import type { Notices } from "../monitors/notices.js";
-import type { ExpiryListener, Witnesses } from "../requests/witnesses.js";
-import { drawSeed } from "../terms/draws.js";
-import type { StoreError } from "../terms/store-error.js";
-import type { Situation } from "../terms/wait-policy.js";
-import { LeaseCalls, type LeaseWaiter } from "./lease-calls.js";
-import { readAnswers, readQuestions, writeAnswers, writeQuestions } from "./lease-messages.js";
-import { LeaseOffice, type LeaseOfficeOptions } from "./lease-office.js";
+import { MalformedBytes } from "../../../base/bytes.ts";
+import type { Address } from "../../../paxos/terms/ids.ts";
+import type { LeaseAnswer as AnswerMessage, LeaseAsk } from "../../../paxos/terms/message.ts";
+import type { LeaseId } from "../../kv/model.ts";
+import type { Lifecycle } from "../lifecycle/lifecycle.ts";
+import type { ReplicaDriver } from "../loop/replica-driver.ts";
+import type { Notices } from "../monitors/notices.ts";
+import type { ExpiryListener, Witnesses } from "../requests/witnesses.ts";
+import { drawSeed } from "../terms/draws.ts";
+import type { StoreError } from "../terms/store-error.ts";
+import type { Situation } from "../terms/wait-policy.ts";
+import { LeaseCalls, type LeaseWaiter } from "./lease-calls.ts";
+import { readAnswers, readQuestions, writeAnswers, writeQuestions } from "./lease-messages.ts";
+import { LeaseOffice, type LeaseOfficeOptions } from "./lease-office.ts";
 
 export type LeasesOptions = Omit<LeaseOfficeOptions, "answer"> & {
   readonly writes: { readonly witnesses: Pick<Witnesses, "onExpiry"> };

@@ -1,9 +1,9 @@
 /** A batch with nothing but a take-over of the leases. Full disks accept it, because no lease is renewed without it (PROTOCOL §5.3, L3). */
 
-import { type Batch, commandsBatch } from "../../../paxos/terms/batch.js";
-import { NO_SESSION } from "../../kv/model.js";
-import { BatchBuilder } from "../../kv/operations/batch.js";
-import { encodeCommand } from "../../kv/operations/command.js";
+import { type Batch, commandsBatch } from "../../../paxos/terms/batch.ts";
+import { NO_SESSION } from "../../kv/model.ts";
+import { BatchBuilder } from "../../kv/operations/batch.ts";
+import { encodeCommand } from "../../kv/operations/command.ts";
 
 /** The id of the office ends the batch. */
 const OFFICE_BYTES = 8;

@@ -1,9 +1,9 @@
 /** Which steps `EventRing` keeps. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { commandsBatch } from "../../../paxos/terms/batch.js";
-import type { Event } from "../../../paxos/terms/effect.js";
-import { EventRing, RING_BYTES, RING_STEPS } from "./event-ring.js";
+import { commandsBatch } from "../../../paxos/terms/batch.ts";
+import type { Event } from "../../../paxos/terms/effect.ts";
+import { EventRing, RING_BYTES, RING_STEPS } from "./event-ring.ts";
 
 /** The numbers of the steps that are kept, after one proposal of each size. */
 function keptOf(sizes: readonly number[]): readonly number[] {

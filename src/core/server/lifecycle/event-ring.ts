@@ -2,9 +2,9 @@
  * The last steps of the replica, kept so that a server that stops on a bug can say what led to it. Keeping one costs a
  * store into two arrays; text is made only when it is dumped. It must never change what it is given.
  */
-import { toHex } from "../../../base/bytes.js";
-import { payloadBytes } from "../../../paxos/codec/message-codec.js";
-import type { Effect, Event } from "../../../paxos/terms/effect.js";
+import { toHex } from "../../../base/bytes.ts";
+import { payloadBytes } from "../../../paxos/codec/message-codec.ts";
+import type { Effect, Event } from "../../../paxos/terms/effect.ts";
 
 /** The most steps that are kept. */
 export const RING_STEPS = 64;

@@ -1,12 +1,12 @@
 /** How a server ends: by a bug, by its disk, by a halt; each once, with its own status, and nothing runs after it. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { TestClock } from "../../../../sim/testing/test-clock.js";
-import { assert } from "../../../base/assert.js";
-import { StorageFailure } from "../../storage/storage-failure.js";
-import { EventRing } from "./event-ring.js";
-import { EXIT_STATUS } from "./exit-status.js";
-import { CLOSE_MS, Lifecycle } from "./lifecycle.js";
+import { TestClock } from "../../../../sim/testing/test-clock.ts";
+import { assert } from "../../../base/assert.ts";
+import { StorageFailure } from "../../storage/storage-failure.ts";
+import { EventRing } from "./event-ring.ts";
+import { EXIT_STATUS } from "./exit-status.ts";
+import { CLOSE_MS, Lifecycle } from "./lifecycle.ts";
 
 function harness(close: () => Promise<void> = async () => {}) {
   const lines: string[] = [];

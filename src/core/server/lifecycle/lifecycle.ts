@@ -3,15 +3,15 @@
  * server, because halting is safe and continuing is not. Nothing may happen after the end.
  */
 
-import { AssertionFailure } from "../../../base/assert.js";
-import { isError } from "../../../base/errors.js";
-import type { Clock, TimerHandle } from "../../ports/clock.js";
-import { StorageFailure } from "../../storage/storage-failure.js";
-import type { Logger } from "../terms/logger.js";
-import { StoreError } from "../terms/store-error.js";
-import type { EventRing } from "./event-ring.js";
-import { EXIT_STATUS } from "./exit-status.js";
-import { endsWithin } from "./waiting.js";
+import { AssertionFailure } from "../../../base/assert.ts";
+import { isError } from "../../../base/errors.ts";
+import type { Clock, TimerHandle } from "../../ports/clock.ts";
+import { StorageFailure } from "../../storage/storage-failure.ts";
+import type { Logger } from "../terms/logger.ts";
+import { StoreError } from "../terms/store-error.ts";
+import type { EventRing } from "./event-ring.ts";
+import { EXIT_STATUS } from "./exit-status.ts";
+import { endsWithin } from "./waiting.ts";
 
 /** How long network and disk may take to close. A hung disk must not keep a stopped server's process alive. */
 export const CLOSE_MS = 5000;

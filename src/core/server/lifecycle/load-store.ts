@@ -1,11 +1,11 @@
 /** Loads the state machine from a snapshot. */
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import { uncleared } from "../../../base/native.js";
-import { LONG_SLICE_UNITS } from "../../../base/slices.js";
-import type { SnapshotMeta } from "../../../paxos/terms/message.js";
-import type { KvStore, Restore } from "../../kv/kv-store.js";
-import { type MemoryLimit, NO_MEMORY_LIMIT } from "../../ports/memory-limit.js";
-import type { SnapshotStore } from "../../ports/snapshot-store.js";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import { uncleared } from "../../../base/native.ts";
+import { LONG_SLICE_UNITS } from "../../../base/slices.ts";
+import type { SnapshotMeta } from "../../../paxos/terms/message.ts";
+import type { KvStore, Restore } from "../../kv/kv-store.ts";
+import { type MemoryLimit, NO_MEMORY_LIMIT } from "../../ports/memory-limit.ts";
+import type { SnapshotStore } from "../../ports/snapshot-store.ts";
 
 /** Lets requests in between two slices of work. A server that is starting has none, and needs no slices. */
 type Pause = () => Promise<void>;

@@ -1,9 +1,9 @@
 /** A cluster that was founded with a root password has its users before slot 1 is applied, and before a read is answered (PROTOCOL §4.8). */
 
-import type { Configuration } from "../../../paxos/terms/configuration.js";
-import type { Durable } from "../../../paxos/terms/record.js";
-import { onlyRoot } from "../../kv/auth/listing.js";
-import type { KvStore } from "../../kv/kv-store.js";
+import type { Configuration } from "../../../paxos/terms/configuration.ts";
+import type { Durable } from "../../../paxos/terms/record.ts";
+import { onlyRoot } from "../../kv/auth/listing.ts";
+import type { KvStore } from "../../kv/kv-store.ts";
 
 /** Loads the origin of the first configuration into a store that is still empty. Returns whether it did. */
 export function takeOrigin(store: KvStore, durable: Pick<Durable, "trimmedConfiguration">): boolean {

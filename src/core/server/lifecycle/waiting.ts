@@ -1,7 +1,7 @@
 /** Waiting, within bounds and outside the hot path: for a stop, for a disk, for an election that a person asked for. */
 
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import type { Clock } from "../../ports/clock.js";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import type { Clock } from "../../ports/clock.ts";
 
 /** How often the condition is checked. */
 const CHECK_INTERVAL_MS = 5;

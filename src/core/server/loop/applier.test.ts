@@ -1,14 +1,14 @@
 /** How much is applied in one turn of the event loop, with a real state machine and turns that the test ends by hand. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { type Batch, commandsBatch } from "../../../paxos/terms/batch.js";
-import { slot } from "../../../paxos/terms/ids.js";
-import { NO_SESSION } from "../../kv/model.js";
-import { BatchBuilder } from "../../kv/operations/batch.js";
-import { encodeCommand, encodePlainPut } from "../../kv/operations/command.js";
-import { Store } from "../../kv/store.js";
-import { SILENT_LOGGER } from "../terms/logger.js";
-import { Applier, TURN_UNITS } from "./applier.js";
+import { type Batch, commandsBatch } from "../../../paxos/terms/batch.ts";
+import { slot } from "../../../paxos/terms/ids.ts";
+import { NO_SESSION } from "../../kv/model.ts";
+import { BatchBuilder } from "../../kv/operations/batch.ts";
+import { encodeCommand, encodePlainPut } from "../../kv/operations/command.ts";
+import { Store } from "../../kv/store.ts";
+import { SILENT_LOGGER } from "../terms/logger.ts";
+import { Applier, TURN_UNITS } from "./applier.ts";
 
 const LOG = 400;
 const VALUE = new Uint8Array(4096);

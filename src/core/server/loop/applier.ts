@@ -3,19 +3,19 @@
  * Between two batches, and never inside one, the rest of the server may look at the state.
  */
 
-import { assert } from "../../../base/assert.js";
-import { MalformedBytes } from "../../../base/bytes.js";
-import { LEVEL_MAX } from "../../../base/levels.js";
-import { promptCollection } from "../../../base/native.js";
-import { SLICE_UNITS } from "../../../base/slices.js";
-import type { Batch } from "../../../paxos/terms/batch.js";
-import { type Slot, slot as slotOf } from "../../../paxos/terms/ids.js";
-import type { KvStore } from "../../kv/kv-store.js";
-import { rulesOf } from "../../kv/old-rules.js";
-import type { ReplySink } from "../../kv/operations/reply.js";
-import { Store } from "../../kv/store.js";
-import type { Lifecycle } from "../lifecycle/lifecycle.js";
-import type { Logger } from "../terms/logger.js";
+import { assert } from "../../../base/assert.ts";
+import { MalformedBytes } from "../../../base/bytes.ts";
+import { LEVEL_MAX } from "../../../base/levels.ts";
+import { promptCollection } from "../../../base/native.ts";
+import { SLICE_UNITS } from "../../../base/slices.ts";
+import type { Batch } from "../../../paxos/terms/batch.ts";
+import { type Slot, slot as slotOf } from "../../../paxos/terms/ids.ts";
+import type { KvStore } from "../../kv/kv-store.ts";
+import { rulesOf } from "../../kv/old-rules.ts";
+import type { ReplySink } from "../../kv/operations/reply.ts";
+import { Store } from "../../kv/store.ts";
+import type { Lifecycle } from "../lifecycle/lifecycle.ts";
+import type { Logger } from "../terms/logger.ts";
 
 /** The most work applied per turn of the event loop, over all batches, in units of about a microsecond. */
 export const TURN_UNITS = 2 * SLICE_UNITS;

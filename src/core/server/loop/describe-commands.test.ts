@@ -1,11 +1,11 @@
 /** What a log may show of a batch. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { utf8Encode } from "../../../base/utf8.js";
-import { NO_SESSION } from "../../kv/model.js";
-import { BatchBuilder } from "../../kv/operations/batch.js";
-import { type Command, encodeCommand } from "../../kv/operations/command.js";
-import { describeCommands } from "./describe-commands.js";
+import { utf8Encode } from "../../../base/utf8.ts";
+import { NO_SESSION } from "../../kv/model.ts";
+import { BatchBuilder } from "../../kv/operations/batch.ts";
+import { type Command, encodeCommand } from "../../kv/operations/command.ts";
+import { describeCommands } from "./describe-commands.ts";
 
 const SECRET = utf8Encode("secret");
 const put = (key: Uint8Array): Extract<Command, { kind: "put" }> => ({ kind: "put", key, value: SECRET });

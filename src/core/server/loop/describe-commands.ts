@@ -1,8 +1,8 @@
 /** The commands of a batch, for a log: their kinds, and the key of a put or a delete. It must never show any other field of a command. */
-import { MalformedBytes, toHex } from "../../../base/bytes.js";
-import { utf8Decode } from "../../../base/utf8.js";
-import { BatchCursor } from "../../kv/operations/batch.js";
-import { type Command, decodeCommand } from "../../kv/operations/command.js";
+import { MalformedBytes, toHex } from "../../../base/bytes.ts";
+import { utf8Decode } from "../../../base/utf8.ts";
+import { BatchCursor } from "../../kv/operations/batch.ts";
+import { type Command, decodeCommand } from "../../kv/operations/command.ts";
 
 /** Commands of one batch that are named; the others are counted. */
 const COMMANDS_MAX = 3;

@@ -1,10 +1,10 @@
 /** Whatever expires does so on a cluster at rest: no later call may be needed to set it off. Virtual time. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../../sim/testing/test-cluster.js";
-import { SLOW } from "../../../base/testing/run-settings.js";
-import type { LeaseId } from "../../kv/model.js";
-import { SESSION_EXPIRY_SLOTS_MIN, SESSION_IDLE_MS } from "../upkeep/housekeeping.js";
+import { TestCluster } from "../../../../sim/testing/test-cluster.ts";
+import { SLOW } from "../../../base/testing/run-settings.ts";
+import type { LeaseId } from "../../kv/model.ts";
+import { SESSION_EXPIRY_SLOTS_MIN, SESSION_IDLE_MS } from "../upkeep/housekeeping.ts";
 
 test("a write and a read without a quorum fail at their deadline", async () => {
   const cluster = await TestCluster.started(3, { quorum: "majority" });

@@ -1,11 +1,11 @@
 /** The effect of the fail_rate option on messages, counted over a seeded run. */
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { seedPrng } from "../../../base/prng.js";
-import { ballot } from "../../../paxos/terms/ballot.js";
-import { slot } from "../../../paxos/terms/ids.js";
-import type { Message } from "../../../paxos/terms/message.js";
-import { FailRate } from "./fail-rate.js";
+import { seedPrng } from "../../../base/prng.ts";
+import { ballot } from "../../../paxos/terms/ballot.ts";
+import { slot } from "../../../paxos/terms/ids.ts";
+import type { Message } from "../../../paxos/terms/message.ts";
+import { FailRate } from "./fail-rate.ts";
 
 const prepare: Message = { kind: "prepare", ballot: ballot(3, 1), from: slot(1), handoverOf: null };
 

@@ -2,10 +2,10 @@
  * The fail_rate option: with that probability a Prepare or Propose is refused (Nack `failing`) or ignored, half and half, as
  * a test of the protocol. It sits between network and replica: the replica never knows, and nothing it said is changed.
  */
-import { nextChance, type Prng } from "../../../base/prng.js";
-import { BALLOT_ZERO } from "../../../paxos/terms/ballot.js";
-import { SLOT_ZERO } from "../../../paxos/terms/ids.js";
-import type { Message, Nack } from "../../../paxos/terms/message.js";
+import { nextChance, type Prng } from "../../../base/prng.ts";
+import { BALLOT_ZERO } from "../../../paxos/terms/ballot.ts";
+import { SLOT_ZERO } from "../../../paxos/terms/ids.ts";
+import type { Message, Nack } from "../../../paxos/terms/message.ts";
 
 const REFUSE_RATHER_THAN_IGNORE = 0.5;
 

@@ -1,12 +1,12 @@
 /** The order of disk and network in group commit, shown with a log whose syncs end when the test says so. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { ballot } from "../../../paxos/terms/ballot.js";
-import type { PledgeSend } from "../../../paxos/terms/effect.js";
-import { address, NO_CLUSTER, NO_LINEAGE, replicaId, slot } from "../../../paxos/terms/ids.js";
-import type { Header } from "../../../paxos/terms/message.js";
-import type { WalRecord } from "../../../paxos/terms/record.js";
-import { GroupCommit } from "./group-commit.js";
+import { ballot } from "../../../paxos/terms/ballot.ts";
+import type { PledgeSend } from "../../../paxos/terms/effect.ts";
+import { address, NO_CLUSTER, NO_LINEAGE, replicaId, slot } from "../../../paxos/terms/ids.ts";
+import type { Header } from "../../../paxos/terms/message.ts";
+import type { WalRecord } from "../../../paxos/terms/record.ts";
+import { GroupCommit } from "./group-commit.ts";
 
 const header: Header = { clusterId: NO_CLUSTER, lineage: NO_LINEAGE, from: replicaId(1), epoch: 1 };
 const peer = address("127.0.0.1:9001");

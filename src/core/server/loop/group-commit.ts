@@ -3,13 +3,13 @@
  * One commit of the log is in flight at a time, and it holds all persist effects that queued during the previous one.
  * Its pledges are sent, and the replica is told, only after the sync. Nothing here may reorder, drop or send early.
  */
-import { lastOf } from "../../../base/arrays.js";
-import { assert } from "../../../base/assert.js";
-import { equalBallots } from "../../../paxos/terms/ballot.js";
-import type { Destination, Effect, PledgeSend } from "../../../paxos/terms/effect.js";
-import type { Slot } from "../../../paxos/terms/ids.js";
-import type { Header } from "../../../paxos/terms/message.js";
-import type { WalRecord } from "../../../paxos/terms/record.js";
+import { lastOf } from "../../../base/arrays.ts";
+import { assert } from "../../../base/assert.ts";
+import { equalBallots } from "../../../paxos/terms/ballot.ts";
+import type { Destination, Effect, PledgeSend } from "../../../paxos/terms/effect.ts";
+import type { Slot } from "../../../paxos/terms/ids.ts";
+import type { Header } from "../../../paxos/terms/message.ts";
+import type { WalRecord } from "../../../paxos/terms/record.ts";
 
 type Persist = Extract<Effect, { kind: "persist" }>;
 

@@ -1,9 +1,9 @@
 /** The log of whole servers in virtual time: the lines of the level `trace`, and the line that a server has caught up. */
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../../sim/testing/test-cluster.js";
-import type { ServerConfig } from "../terms/config.js";
-import { HEARTBEAT_EVERY_MICROS } from "./message-log.js";
+import { TestCluster } from "../../../../sim/testing/test-cluster.ts";
+import type { ServerConfig } from "../terms/config.ts";
+import { HEARTBEAT_EVERY_MICROS } from "./message-log.ts";
 
 /** A settled cluster. `take` gives the lines since its last call, of all servers or of one. */
 async function traced(config: Partial<ServerConfig> = {}, size = 3) {

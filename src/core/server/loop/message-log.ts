@@ -2,17 +2,17 @@
  * The log level `trace`: one line for each message of the phases and of recovery. A server at another level has no MessageLog.
  * It must never log a value, and never throw: the messages that it is given have not passed the replica's checks yet.
  */
-import type { ReplicaState } from "../../../paxos/replica.js";
-import { BALLOT_ZERO, formatBallot } from "../../../paxos/terms/ballot.js";
-import type { Batch } from "../../../paxos/terms/batch.js";
-import type { Address, Micros } from "../../../paxos/terms/ids.js";
-import type { Message, Ping } from "../../../paxos/terms/message.js";
-import { describeAddresses, describeMessage, type Naming } from "../../../paxos/views/describe.js";
-import type { Clock } from "../../ports/clock.js";
-import type { PeerNetwork } from "../../ports/peer-network.js";
-import type { Logger, MessageLine } from "../terms/logger.js";
-import { describeCommands, isUpkeep } from "./describe-commands.js";
-import type { Verdict } from "./fail-rate.js";
+import type { ReplicaState } from "../../../paxos/replica.ts";
+import { BALLOT_ZERO, formatBallot } from "../../../paxos/terms/ballot.ts";
+import type { Batch } from "../../../paxos/terms/batch.ts";
+import type { Address, Micros } from "../../../paxos/terms/ids.ts";
+import type { Message, Ping } from "../../../paxos/terms/message.ts";
+import { describeAddresses, describeMessage, type Naming } from "../../../paxos/views/describe.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { PeerNetwork } from "../../ports/peer-network.ts";
+import type { Logger, MessageLine } from "../terms/logger.ts";
+import { describeCommands, isUpkeep } from "./describe-commands.ts";
+import type { Verdict } from "./fail-rate.ts";
 
 /** A coordinator's heartbeat that says nothing new is logged this often. */
 export const HEARTBEAT_EVERY_MICROS = 30_000_000;

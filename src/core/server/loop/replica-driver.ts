@@ -3,17 +3,17 @@
  * Records go through group commit, notices are sent at once, and the server runs the other effects.
  * An event that arises while effects are being run waits for its turn; nothing here decides anything of the protocol.
  */
-import { canPropose, headerOf, owesInform, type ReplicaState, step } from "../../../paxos/replica.js";
-import type { Effect, Event } from "../../../paxos/terms/effect.js";
-import type { Address, Micros } from "../../../paxos/terms/ids.js";
-import type { Message } from "../../../paxos/terms/message.js";
-import type { Clock, TimerHandle } from "../../ports/clock.js";
-import type { PeerNetwork } from "../../ports/peer-network.js";
-import type { Trace } from "../../ports/trace.js";
-import type { Wal } from "../../ports/wal.js";
-import type { EventRing } from "../lifecycle/event-ring.js";
-import type { Lifecycle } from "../lifecycle/lifecycle.js";
-import { GroupCommit } from "./group-commit.js";
+import { canPropose, headerOf, owesInform, type ReplicaState, step } from "../../../paxos/replica.ts";
+import type { Effect, Event } from "../../../paxos/terms/effect.ts";
+import type { Address, Micros } from "../../../paxos/terms/ids.ts";
+import type { Message } from "../../../paxos/terms/message.ts";
+import type { Clock, TimerHandle } from "../../ports/clock.ts";
+import type { PeerNetwork } from "../../ports/peer-network.ts";
+import type { Trace } from "../../ports/trace.ts";
+import type { Wal } from "../../ports/wal.ts";
+import type { EventRing } from "../lifecycle/event-ring.ts";
+import type { Lifecycle } from "../lifecycle/lifecycle.ts";
+import { GroupCommit } from "./group-commit.ts";
 
 /** Effects that the server, not this driver, runs. */
 export type ServerEffect = Exclude<Effect, { kind: "send" | "persist" | "wake" }>;

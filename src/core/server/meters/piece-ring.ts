@@ -1,5 +1,5 @@
 /** A preallocated ring of recent "pieces": short intervals in which requests were answered. The newest overwrites the oldest. */
-import { BUCKETS, type Durations } from "./durations.js";
+import { BUCKETS, type Durations } from "./durations.ts";
 
 /** A quarter of a second is one piece. */
 export const PIECE_MS = 250;

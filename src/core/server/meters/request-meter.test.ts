@@ -1,11 +1,11 @@
 /** The counts of requests per piece of time, and the detection of gaps, on a clock that the test moves. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { TestClock } from "../../../../sim/testing/test-clock.js";
-import { BUCKETS, FIRST_BUCKET_US } from "./durations.js";
-import { GAPS_MAX } from "./gaps.js";
-import { PIECE_MS, PIECES_MAX } from "./piece-ring.js";
-import { RequestMeter } from "./request-meter.js";
+import { TestClock } from "../../../../sim/testing/test-clock.ts";
+import { BUCKETS, FIRST_BUCKET_US } from "./durations.ts";
+import { GAPS_MAX } from "./gaps.ts";
+import { PIECE_MS, PIECES_MAX } from "./piece-ring.ts";
+import { RequestMeter } from "./request-meter.ts";
 
 /** A meter whose clock stands at the beginning of piece 4. */
 function harness() {

@@ -4,12 +4,12 @@
  * No decision may depend on these figures.
  */
 
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import type { Micros } from "../../../paxos/terms/ids.js";
-import type { Clock } from "../../ports/clock.js";
-import { Durations } from "./durations.js";
-import { type Gap, Gaps } from "./gaps.js";
-import { PIECE_MS, type Piece, PieceRing } from "./piece-ring.js";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import type { Micros } from "../../../paxos/terms/ids.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { Durations } from "./durations.ts";
+import { type Gap, Gaps } from "./gaps.ts";
+import { PIECE_MS, type Piece, PieceRing } from "./piece-ring.ts";
 
 /** When writes arrived: one object for all of a turn of the event loop. */
 export type Arrival = { readonly at: Micros };

@@ -1,10 +1,10 @@
 /** The statistics of a server's own work, with a log, an applier and peers that the test plays. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { TestClock } from "../../../../sim/testing/test-clock.js";
-import { type Address, address, slot } from "../../../paxos/terms/ids.js";
-import { NEVER } from "../../../paxos/terms/state.js";
-import { WorkMeter } from "./work-meter.js";
+import { TestClock } from "../../../../sim/testing/test-clock.ts";
+import { type Address, address, slot } from "../../../paxos/terms/ids.ts";
+import { NEVER } from "../../../paxos/terms/state.ts";
+import { WorkMeter } from "./work-meter.ts";
 
 const A = address("127.0.0.1:9000");
 const B = address("127.0.0.1:9001");

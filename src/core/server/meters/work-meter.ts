@@ -2,12 +2,12 @@
  * Statistics of the server's own work, for monitoring: log commits, changes of coordinator, and sampled values.
  * No decision may depend on these figures.
  */
-import type { Address, Micros, Slot } from "../../../paxos/terms/ids.js";
-import type { Peer } from "../../../paxos/terms/state.js";
-import type { Clock } from "../../ports/clock.js";
-import type { Wal } from "../../ports/wal.js";
-import type { Applier } from "../loop/applier.js";
-import { Durations } from "./durations.js";
+import type { Address, Micros, Slot } from "../../../paxos/terms/ids.ts";
+import type { Peer } from "../../../paxos/terms/state.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Wal } from "../../ports/wal.ts";
+import type { Applier } from "../loop/applier.ts";
+import { Durations } from "./durations.ts";
 
 /** A decided batch that is not applied after this is a slow one. */
 const SLOW_APPLY_US = 100_000;

@@ -1,8 +1,8 @@
 /** Full and hanging disks, as clients and operators of a whole cluster in virtual time hear of them. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../../sim/testing/test-cluster.js";
-import { SPACE_POLL_MS } from "../../storage/limits.js";
+import { TestCluster } from "../../../../sim/testing/test-cluster.ts";
+import { SPACE_POLL_MS } from "../../storage/limits.ts";
 
 const ALL = [0, 1, 2] as const;
 /** Between a disk that fills up and the moment when every server has heard of it: a poll, a tick, and the Ping of a follower. */

@@ -3,14 +3,14 @@
  * It also detects when full disks block all writes, so that they can fail at once. It must never touch the disk itself.
  */
 
-import { MICROS_A_MILLI, MICROS_A_SECOND } from "../../../base/time.js";
-import { fullDisksSentence, ownDisk, type ReplicaState, unsyncedFor } from "../../../paxos/replica.js";
-import type { DiskState } from "../../../paxos/terms/message.js";
-import { SPACE_RESERVE_DEFAULT } from "../../storage/limits.js";
-import type { ReplicaDriver } from "../loop/replica-driver.js";
-import type { ServerConfig } from "../terms/config.js";
-import type { Logger } from "../terms/logger.js";
-import type { ServerStorage } from "../terms/storage-port.js";
+import { MICROS_A_MILLI, MICROS_A_SECOND } from "../../../base/time.ts";
+import { fullDisksSentence, ownDisk, type ReplicaState, unsyncedFor } from "../../../paxos/replica.ts";
+import type { DiskState } from "../../../paxos/terms/message.ts";
+import { SPACE_RESERVE_DEFAULT } from "../../storage/limits.ts";
+import type { ReplicaDriver } from "../loop/replica-driver.ts";
+import type { ServerConfig } from "../terms/config.ts";
+import type { Logger } from "../terms/logger.ts";
+import type { ServerStorage } from "../terms/storage-port.ts";
 
 export type DiskMonitorOptions = {
   readonly config: Pick<ServerConfig, "dataDir">;

@@ -1,8 +1,8 @@
 /** Tells those who wait for a large command, and the log, how far it has come. */
-import { MICROS_A_MILLI, MILLIS_A_SECOND } from "../../../base/time.js";
-import type { Micros } from "../../../paxos/terms/ids.js";
-import type { Applier } from "../loop/applier.js";
-import type { Logger } from "../terms/logger.js";
+import { MICROS_A_MILLI, MILLIS_A_SECOND } from "../../../base/time.ts";
+import type { Micros } from "../../../paxos/terms/ids.ts";
+import type { Applier } from "../loop/applier.ts";
+import type { Logger } from "../terms/logger.ts";
 
 /** A batch counts as large once it has taken this long. */
 const LARGE_MS = 500;

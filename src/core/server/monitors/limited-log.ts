@@ -1,7 +1,7 @@
 /** Warnings that others can cause at any rate. Each is logged once a minute, so that nobody can fill the disk with log lines. */
-import type { LogCode } from "../../../base/log-codes.js";
-import type { Micros } from "../../../paxos/terms/ids.js";
-import type { Logger } from "../terms/logger.js";
+import type { LogCode } from "../../../base/log-codes.ts";
+import type { Micros } from "../../../paxos/terms/ids.ts";
+import type { Logger } from "../terms/logger.ts";
 
 const PERIOD: Micros = 60_000_000;
 /** The most distinct warnings in one period. */

@@ -1,9 +1,9 @@
 /** The log lines about a membership change, and which server writes them. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { type Configuration, genesisConfiguration } from "../../../paxos/terms/configuration.js";
-import { address, diskId, replicaId } from "../../../paxos/terms/ids.js";
-import { changesBetween, MemberNews } from "./member-news.js";
+import { type Configuration, genesisConfiguration } from "../../../paxos/terms/configuration.ts";
+import { address, diskId, replicaId } from "../../../paxos/terms/ids.ts";
+import { changesBetween, MemberNews } from "./member-news.ts";
 
 const member = (n: number) => ({ address: address(`h${n}:1`), diskId: diskId(`${n}`.padStart(32, "0")) });
 const THREE = genesisConfiguration([1, 2, 3].map(member));

@@ -1,7 +1,7 @@
 /** Logs each member that joins, leaves, loses its vote or regains it. Only the coordinator does, so that each change is logged once. */
-import { type Configuration, rosterEntry } from "../../../paxos/terms/configuration.js";
-import type { ReplicaState } from "../../../paxos/terms/state.js";
-import type { Logger } from "../terms/logger.js";
+import { type Configuration, rosterEntry } from "../../../paxos/terms/configuration.ts";
+import type { ReplicaState } from "../../../paxos/terms/state.ts";
+import type { Logger } from "../terms/logger.ts";
 
 export type MemberNewsOptions = {
   readonly log: Logger;

@@ -1,11 +1,11 @@
 /** `MemoryGuard` over real stores without a server, for sizes and moments that a simulated cluster does not reach. */
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import type { KvStore } from "../../kv/kv-store.js";
-import { FIRST_KEY, leaseId, OPEN_END } from "../../kv/model.js";
-import { Store } from "../../kv/store.js";
-import { bytes, put, run } from "../../kv/testing/kit.js";
-import { MemoryGuard } from "./memory-guard.js";
+import type { KvStore } from "../../kv/kv-store.ts";
+import { FIRST_KEY, leaseId, OPEN_END } from "../../kv/model.ts";
+import { Store } from "../../kv/store.ts";
+import { bytes, put, run } from "../../kv/testing/kit.ts";
+import { MemoryGuard } from "./memory-guard.ts";
 
 const MIB = 1024 * 1024;
 

@@ -2,17 +2,17 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { DescMessage, MessageInitShape } from "@bufbuild/protobuf";
-import type { Method } from "../../../../sim/api/client.js";
-import { TestCluster } from "../../../../sim/testing/test-cluster.js";
-import { Admin } from "../../../api/gen/admin_pb.js";
-import { KV, Maintenance } from "../../../api/gen/etcd/rpc_pb.js";
-import { present } from "../../../base/assert.js";
-import { sized } from "../../../base/testing/run-settings.js";
-import { utf8Encode } from "../../../base/utf8.js";
-import { formatClusterId } from "../../../paxos/terms/ids.js";
-import { DiskSnapshotStore } from "../../storage/snapshots/disk-snapshot-store.js";
-import type { ServerConfig } from "../terms/config.js";
-import { WAIT_MS_MAX } from "./memory-guard.js";
+import type { Method } from "../../../../sim/api/client.ts";
+import { TestCluster } from "../../../../sim/testing/test-cluster.ts";
+import { Admin } from "../../../api/gen/admin_pb.ts";
+import { KV, Maintenance } from "../../../api/gen/etcd/rpc_pb.ts";
+import { present } from "../../../base/assert.ts";
+import { sized } from "../../../base/testing/run-settings.ts";
+import { utf8Encode } from "../../../base/utf8.ts";
+import { formatClusterId } from "../../../paxos/terms/ids.ts";
+import { DiskSnapshotStore } from "../../storage/snapshots/disk-snapshot-store.ts";
+import type { ServerConfig } from "../terms/config.ts";
+import { WAIT_MS_MAX } from "./memory-guard.ts";
 
 const KIB = 1024;
 /** Data and history get 256 KiB of it, and their gaps 64 KiB more. Spare pages and small gaps add 768 KiB, and the first tables 64. */

@@ -2,17 +2,17 @@
  * Keeps the bytes that the store really holds within this server's memory, whoever reads it (PROTOCOL §5.2). Above the high mark it ends
  * the answers that keep compacted history, and makes writes wait for everything else. It never acts where nothing can be freed.
  */
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import type { Micros } from "../../../paxos/terms/ids.js";
-import type { KvStore } from "../../kv/kv-store.js";
-import { LEASE_OVERHEAD_BYTES } from "../../kv/limits.js";
-import type { Pin, PinReader } from "../../kv/model.js";
-import type { Clock } from "../../ports/clock.js";
-import type { MemoryLimit } from "../../ports/memory-limit.js";
-import type { Applier } from "../loop/applier.js";
-import type { ReplicaDriver } from "../loop/replica-driver.js";
-import type { ServerConfig } from "../terms/config.js";
-import { type Marks, marksWithin, roomWithin, storeBytesWithin } from "../terms/memory.js";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import type { Micros } from "../../../paxos/terms/ids.ts";
+import type { KvStore } from "../../kv/kv-store.ts";
+import { LEASE_OVERHEAD_BYTES } from "../../kv/limits.ts";
+import type { Pin, PinReader } from "../../kv/model.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { MemoryLimit } from "../../ports/memory-limit.ts";
+import type { Applier } from "../loop/applier.ts";
+import type { ReplicaDriver } from "../loop/replica-driver.ts";
+import type { ServerConfig } from "../terms/config.ts";
+import { type Marks, marksWithin, roomWithin, storeBytesWithin } from "../terms/memory.ts";
 
 /** How long writes wait for memory to be freed. After that puts are refused, so that all else goes on. */
 export const WAIT_MS_MAX = 3000;

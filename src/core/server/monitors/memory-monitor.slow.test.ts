@@ -1,16 +1,16 @@
 /** Tests, on simulated servers, how quota, history and growth follow the memory. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../../sim/testing/test-cluster.js";
-import { LONG_WAITING_MAX } from "../../../api/etcd/watch/watch-stream.js";
-import { KV, Watch } from "../../../api/gen/etcd/rpc_pb.js";
-import { present } from "../../../base/assert.js";
-import { utf8Encode } from "../../../base/utf8.js";
-import { leaseId } from "../../kv/model.js";
-import type { Command } from "../../kv/operations/command.js";
-import type { ServerConfig } from "../terms/config.js";
-import { dataBytesWithin, leasesWithin, quotaWithin, storeBytesWithin } from "../terms/memory.js";
-import { REVISIONS_INTERVAL_MS } from "../upkeep/retention.js";
+import { TestCluster } from "../../../../sim/testing/test-cluster.ts";
+import { LONG_WAITING_MAX } from "../../../api/etcd/watch/watch-stream.ts";
+import { KV, Watch } from "../../../api/gen/etcd/rpc_pb.ts";
+import { present } from "../../../base/assert.ts";
+import { utf8Encode } from "../../../base/utf8.ts";
+import { leaseId } from "../../kv/model.ts";
+import type { Command } from "../../kv/operations/command.ts";
+import type { ServerConfig } from "../terms/config.ts";
+import { dataBytesWithin, leasesWithin, quotaWithin, storeBytesWithin } from "../terms/memory.ts";
+import { REVISIONS_INTERVAL_MS } from "../upkeep/retention.ts";
 
 const MIB = 1024 * 1024;
 const GIB = 1024 * MIB;

@@ -2,25 +2,25 @@
  * Keeps the store within the memory of the smallest server that may vote: it refuses growth where a write arrives, and warns before that.
  * It counts bytes as the quota does, so a delete makes room at once. It must never refuse a write that adds nothing.
  */
-import type { LogCode } from "../../../base/log-codes.js";
-import { formatBytes } from "../../../base/quantities.js";
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import { isMemoryKnown, smallestMemory } from "../../../paxos/replica.js";
-import type { Micros } from "../../../paxos/terms/ids.js";
-import { addsItem } from "../../kv/auth/apply-auth.js";
-import type { KvStore } from "../../kv/kv-store.js";
-import { LEASE_OVERHEAD_BYTES, QUOTA_SHARE_HIGH, VERSION_OVERHEAD_BYTES } from "../../kv/limits.js";
-import type { Operation } from "../../kv/model.js";
-import type { Command } from "../../kv/operations/command.js";
-import { isFullFor } from "../../kv/operations/quota.js";
-import type { MemoryLimit } from "../../ports/memory-limit.js";
-import type { Applier } from "../loop/applier.js";
-import type { ReplicaDriver } from "../loop/replica-driver.js";
-import type { ServerConfig } from "../terms/config.js";
-import type { Logger } from "../terms/logger.js";
-import { type Buffers, buffersBytesWithin, dataBytesWithin, leasesWithin, storeBytesWithin } from "../terms/memory.js";
-import { StoreError, tooManyListed } from "../terms/store-error.js";
-import { KEPT_HISTORY, type MemoryGuard } from "./memory-guard.js";
+import type { LogCode } from "../../../base/log-codes.ts";
+import { formatBytes } from "../../../base/quantities.ts";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import { isMemoryKnown, smallestMemory } from "../../../paxos/replica.ts";
+import type { Micros } from "../../../paxos/terms/ids.ts";
+import { addsItem } from "../../kv/auth/apply-auth.ts";
+import type { KvStore } from "../../kv/kv-store.ts";
+import { LEASE_OVERHEAD_BYTES, QUOTA_SHARE_HIGH, VERSION_OVERHEAD_BYTES } from "../../kv/limits.ts";
+import type { Operation } from "../../kv/model.ts";
+import type { Command } from "../../kv/operations/command.ts";
+import { isFullFor } from "../../kv/operations/quota.ts";
+import type { MemoryLimit } from "../../ports/memory-limit.ts";
+import type { Applier } from "../loop/applier.ts";
+import type { ReplicaDriver } from "../loop/replica-driver.ts";
+import type { ServerConfig } from "../terms/config.ts";
+import type { Logger } from "../terms/logger.ts";
+import { type Buffers, buffersBytesWithin, dataBytesWithin, leasesWithin, storeBytesWithin } from "../terms/memory.ts";
+import { StoreError, tooManyListed } from "../terms/store-error.ts";
+import { KEPT_HISTORY, type MemoryGuard } from "./memory-guard.ts";
 
 const CHECK_INTERVAL_MS = 1000;
 /** Decided bytes that bring the next tick forward. */

@@ -1,8 +1,8 @@
 /** The warnings kept for `status`, and when a line says that the server is blocked. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { LINES_MAX } from "./limited-log.js";
-import { Notices, WARNINGS_MAX } from "./notices.js";
+import { LINES_MAX } from "./limited-log.ts";
+import { Notices, WARNINGS_MAX } from "./notices.ts";
 
 test("a reason to be blocked that lasts is logged once, and its end; one that passes is not", () => {
   const lines: string[] = [];

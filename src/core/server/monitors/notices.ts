@@ -1,11 +1,11 @@
 /** Notices for people: warnings of the replica are kept for `status`; an obstacle or a risk is logged whenever it changes. */
 
-import { CONNECTING } from "../../../base/connecting.js";
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import { ALARM } from "../../../paxos/safety/refusals.js";
-import type { Micros } from "../../../paxos/terms/ids.js";
-import type { Logger } from "../terms/logger.js";
-import { LimitedLog } from "./limited-log.js";
+import { CONNECTING } from "../../../base/connecting.ts";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import { ALARM } from "../../../paxos/safety/refusals.ts";
+import type { Micros } from "../../../paxos/terms/ids.ts";
+import type { Logger } from "../terms/logger.ts";
+import { LimitedLog } from "./limited-log.ts";
 
 /** Warnings kept for `status`; the oldest go first. */
 export const WARNINGS_MAX = 16;

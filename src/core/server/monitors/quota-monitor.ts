@@ -1,10 +1,10 @@
 /** Tells the operator, in the log and in `status`, that the store is nearly full or refuses writes. It never refuses anything itself. */
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import type { Micros } from "../../../paxos/terms/ids.js";
-import type { KvStats } from "../../kv/kv-store.js";
-import { QUOTA_SHARE_HIGH } from "../../kv/limits.js";
-import type { Applier } from "../loop/applier.js";
-import type { Logger } from "../terms/logger.js";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import type { Micros } from "../../../paxos/terms/ids.ts";
+import type { KvStats } from "../../kv/kv-store.ts";
+import { QUOTA_SHARE_HIGH } from "../../kv/limits.ts";
+import type { Applier } from "../loop/applier.ts";
+import type { Logger } from "../terms/logger.ts";
 
 /** A store that hovers at a threshold logs at most one line in this time. */
 const CHECK_INTERVAL_MS = 1000;

@@ -1,10 +1,10 @@
 /** Who says that it took over. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import type { Effect, Event } from "../../../paxos/terms/effect.js";
-import { SLOT_ZERO } from "../../../paxos/terms/ids.js";
-import { Elections, type ElectionsOptions } from "./elections.js";
-import { UNKNOWN_ELECTORATE } from "./electorate.js";
+import type { Effect, Event } from "../../../paxos/terms/effect.ts";
+import { SLOT_ZERO } from "../../../paxos/terms/ids.ts";
+import { Elections, type ElectionsOptions } from "./elections.ts";
+import { UNKNOWN_ELECTORATE } from "./electorate.ts";
 
 /** What server 1 tells after it has won against server 3, and has then followed these coordinators; null for none. */
 function toldAfter(...coordinators: ReadonlyArray<number | null>): readonly string[] {

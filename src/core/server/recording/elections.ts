@@ -3,15 +3,15 @@
  * ballot of the same coordinator, which each change of the voters brings, is not an election. Nothing is decided by what is kept here.
  */
 
-import { timeText } from "../../../base/quantities.js";
-import { type Ballot, equalBallots, formatBallot } from "../../../paxos/terms/ballot.js";
-import type { Batch } from "../../../paxos/terms/batch.js";
-import type { Effect, Event } from "../../../paxos/terms/effect.js";
-import { type Address, type Micros, type ReplicaId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../../../paxos/terms/ids.js";
-import type { Message, Prepare, Propose } from "../../../paxos/terms/message.js";
-import type { ReplicaState } from "../../../paxos/terms/state.js";
-import { electorateAt, UNKNOWN_ELECTORATE } from "./electorate.js";
-import type { ElectionTrace, Electorate, Moment, SlotTrace } from "./moment.js";
+import { timeText } from "../../../base/quantities.ts";
+import { type Ballot, equalBallots, formatBallot } from "../../../paxos/terms/ballot.ts";
+import type { Batch } from "../../../paxos/terms/batch.ts";
+import type { Effect, Event } from "../../../paxos/terms/effect.ts";
+import { type Address, type Micros, type ReplicaId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../../../paxos/terms/ids.ts";
+import type { Message, Prepare, Propose } from "../../../paxos/terms/message.ts";
+import type { ReplicaState } from "../../../paxos/terms/state.ts";
+import { electorateAt, UNKNOWN_ELECTORATE } from "./electorate.ts";
+import type { ElectionTrace, Electorate, Moment, SlotTrace } from "./moment.ts";
 
 export const ELECTIONS_MAX = 8;
 /** Limits the moments of one election, however often a server repeats a message. */

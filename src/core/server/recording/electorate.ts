@@ -1,8 +1,8 @@
 /** The voters that a trace is counted by. They change as servers fail, so a trace keeps those of its own time. */
-import { canShrink } from "../../../base/shrinking.js";
-import { type Slot, UNASSIGNED } from "../../../paxos/terms/ids.js";
-import type { ReplicaState } from "../../../paxos/terms/state.js";
-import type { Electorate } from "./moment.js";
+import { canShrink } from "../../../base/shrinking.ts";
+import { type Slot, UNASSIGNED } from "../../../paxos/terms/ids.ts";
+import type { ReplicaState } from "../../../paxos/terms/state.ts";
+import type { Electorate } from "./moment.ts";
 
 export const UNKNOWN_ELECTORATE: Electorate = { voters: [], tieBreak: UNASSIGNED };
 

@@ -1,8 +1,8 @@
 /** Which lines of the log are kept for people, and how they name their server. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { replicaId, UNASSIGNED } from "../../../paxos/terms/ids.js";
-import { HAPPENINGS_MAX, Happenings } from "./happenings.js";
+import { replicaId, UNASSIGNED } from "../../../paxos/terms/ids.ts";
+import { HAPPENINGS_MAX, Happenings } from "./happenings.ts";
 
 function harness() {
   const state = { now: 5000, self: replicaId(3) };

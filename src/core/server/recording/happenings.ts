@@ -2,10 +2,10 @@
  * Keeps the recent log lines about the cluster, with their times, for people who did not watch the log.
  * The lists of several servers are shown merged, so "this server" is replaced by the ReplicaId.
  */
-import type { LogCode } from "../../../base/log-codes.js";
-import type { ReplicaId } from "../../../paxos/terms/ids.js";
-import type { Clock } from "../../ports/clock.js";
-import type { LogFields, Logger } from "../terms/logger.js";
+import type { LogCode } from "../../../base/log-codes.ts";
+import type { ReplicaId } from "../../../paxos/terms/ids.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { LogFields, Logger } from "../terms/logger.ts";
 
 export const HAPPENINGS_MAX = 200;
 

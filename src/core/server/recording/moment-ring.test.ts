@@ -1,8 +1,8 @@
 /** The ring of moments: what is too old is forgotten, and what waits for the disk has no time yet. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { slot } from "../../../paxos/terms/ids.js";
-import { ANSWERED, DECIDED, MOMENTS_MAX, MomentRing, REQUEST, STORED } from "./moment-ring.js";
+import { slot } from "../../../paxos/terms/ids.ts";
+import { ANSWERED, DECIDED, MOMENTS_MAX, MomentRing, REQUEST, STORED } from "./moment-ring.ts";
 
 const stepsOf = (ring: MomentRing, at: number): readonly string[] => ring.trace(slot(at)).moments.map(({ step, at }) => `${step} ${at}`);
 

@@ -2,8 +2,8 @@
  * A preallocated ring of the recent moments of all slots; adding one creates no object.
  * A moment that waits for the disk is entered at once, and gets its time when the sync completes.
  */
-import { type Micros, replicaId, type Slot, slot as slotOf, UNASSIGNED } from "../../../paxos/terms/ids.js";
-import type { Moment, SlotTrace } from "./moment.js";
+import { type Micros, replicaId, type Slot, slot as slotOf, UNASSIGNED } from "../../../paxos/terms/ids.ts";
+import type { Moment, SlotTrace } from "./moment.ts";
 
 /**
  * A coordinator of five voters adds ten moments per slot, so this holds three seconds at 2,000 slots a second.

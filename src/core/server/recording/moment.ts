@@ -1,5 +1,5 @@
 /** A recording consists of the moments of a slot or of an election, as one server saw them. Types only. */
-import type { Micros, ReplicaId, Slot } from "../../../paxos/terms/ids.js";
+import type { Micros, ReplicaId, Slot } from "../../../paxos/terms/ids.ts";
 
 export type Moment = {
   readonly at: Micros;

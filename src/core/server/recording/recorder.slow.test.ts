@@ -1,11 +1,11 @@
 /** Whole servers in virtual time: what each of them recorded of a write, and of an election. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../../sim/testing/test-cluster.js";
-import { present } from "../../../base/assert.js";
-import { SLOT_ZERO, slot } from "../../../paxos/terms/ids.js";
-import type { SlotTrace } from "./moment.js";
-import type { Subject } from "./recorder.js";
+import { TestCluster } from "../../../../sim/testing/test-cluster.ts";
+import { present } from "../../../base/assert.ts";
+import { SLOT_ZERO, slot } from "../../../paxos/terms/ids.ts";
+import type { SlotTrace } from "./moment.ts";
+import type { Subject } from "./recorder.ts";
 
 const NEWEST: Subject = { kind: "slot", slot: SLOT_ZERO };
 const LAST_ELECTION: Subject = { kind: "election", ballot: "" };

@@ -3,17 +3,17 @@
  * Slots are recorded while somebody asks, and a little longer. Nothing here may change what the replica does, or what it is given.
  */
 
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import type { Effect, Event } from "../../../paxos/terms/effect.js";
-import { type Micros, SLOT_ZERO, type Slot } from "../../../paxos/terms/ids.js";
-import type { Clock } from "../../ports/clock.js";
-import type { Trace } from "../../ports/trace.js";
-import type { Logger } from "../terms/logger.js";
-import { Elections, type ElectionsOptions } from "./elections.js";
-import { electorateAt } from "./electorate.js";
-import type { ElectionTrace, Moment, SlotTrace } from "./moment.js";
-import { Slots } from "./slots.js";
-import { SETTLED_MICROS, Slowest } from "./slowest.js";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import type { Effect, Event } from "../../../paxos/terms/effect.ts";
+import { type Micros, SLOT_ZERO, type Slot } from "../../../paxos/terms/ids.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Trace } from "../../ports/trace.ts";
+import type { Logger } from "../terms/logger.ts";
+import { Elections, type ElectionsOptions } from "./elections.ts";
+import { electorateAt } from "./electorate.ts";
+import type { ElectionTrace, Moment, SlotTrace } from "./moment.ts";
+import { Slots } from "./slots.ts";
+import { SETTLED_MICROS, Slowest } from "./slowest.ts";
 
 /** Slots are recorded for this long after the last request. */
 export const WATCHED_MICROS = 10_000_000;

@@ -2,11 +2,11 @@
  * Records the progress of each slot in the ring of moments. It runs only while somebody is watching, only reads each step's event and
  * effects, and creates no objects. It must never change its input.
  */
-import type { Effect, Event } from "../../../paxos/terms/effect.js";
-import { type Micros, type ReplicaId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../../../paxos/terms/ids.js";
-import type { InformPart, Message } from "../../../paxos/terms/message.js";
-import { LIMITS } from "../terms/config.js";
-import type { SlotTrace } from "./moment.js";
+import type { Effect, Event } from "../../../paxos/terms/effect.ts";
+import { type Micros, type ReplicaId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../../../paxos/terms/ids.ts";
+import type { InformPart, Message } from "../../../paxos/terms/message.ts";
+import { LIMITS } from "../terms/config.ts";
+import type { SlotTrace } from "./moment.ts";
 import {
   ANSWERED,
   DECIDED,
@@ -19,8 +19,8 @@ import {
   SENT_INFORM,
   SENT_PROPOSE,
   STORED,
-} from "./moment-ring.js";
-import type { Slowest } from "./slowest.js";
+} from "./moment-ring.ts";
+import type { Slowest } from "./slowest.ts";
 
 type Persist = Extract<Effect, { kind: "persist" }>;
 

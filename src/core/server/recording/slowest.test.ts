@@ -1,9 +1,9 @@
 /** Which slot counts as the slowest of the last minutes. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { type Slot, slot } from "../../../paxos/terms/ids.js";
-import { UNKNOWN_ELECTORATE } from "./electorate.js";
-import { SETTLED_MICROS, SLOW_KEPT_MICROS, Slowest } from "./slowest.js";
+import { type Slot, slot } from "../../../paxos/terms/ids.ts";
+import { UNKNOWN_ELECTORATE } from "./electorate.ts";
+import { SETTLED_MICROS, SLOW_KEPT_MICROS, Slowest } from "./slowest.ts";
 
 const MINUTE = 60_000_000;
 const traceOf = (at: Slot) => ({ slot: at, moments: [], writes: 1, wallMs: 0, ...UNKNOWN_ELECTORATE });

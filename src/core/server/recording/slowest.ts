@@ -1,6 +1,6 @@
 /** The slot that took longest in the last minutes. Its trace is taken as soon as late messages are in, before the ring forgets it. */
-import type { Micros, Slot } from "../../../paxos/terms/ids.js";
-import type { SlotTrace } from "./moment.js";
+import type { Micros, Slot } from "../../../paxos/terms/ids.ts";
+import type { SlotTrace } from "./moment.ts";
 
 /** How long to wait for messages that follow the answer but belong in the trace: the last acceptances and the Inform. */
 export const SETTLED_MICROS = 100_000;

@@ -2,7 +2,7 @@
  * Room for commands and keys that live for a few milliseconds: many in one buffer, because an array of its own for each costs more than
  * filling it. A view keeps its whole buffer alive, so what is to stay longer must be copied.
  */
-import { uncleared } from "../../../base/native.js";
+import { uncleared } from "../../../base/native.ts";
 
 /** Size of one buffer; a piece above a quarter of it gets an array of its own. */
 export const ARENA_BYTES = 64 * 1024;

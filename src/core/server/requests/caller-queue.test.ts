@@ -1,7 +1,7 @@
 /** Turns and shedding, by example. An item's name begins with the letter of its caller. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { CallerQueue, ITEM_COST, TURN_COST } from "./caller-queue.js";
+import { CallerQueue, ITEM_COST, TURN_COST } from "./caller-queue.ts";
 
 /** An item of this size takes a whole turn. */
 const TURN = TURN_COST - ITEM_COST;

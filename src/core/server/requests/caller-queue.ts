@@ -2,7 +2,7 @@
  * A queue in which callers take turns, by deficit round robin (Shreedhar and Varghese): each gets an equal share of the bytes that leave,
  * however much it has queued. The items of one caller keep their order.
  */
-import { Chain, type Linked } from "../../../base/chain.js";
+import { Chain, type Linked } from "../../../base/chain.ts";
 
 /** An item costs this besides its bytes, since small ones take work and memory too. */
 export const ITEM_COST = 1024;

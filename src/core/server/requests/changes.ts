@@ -3,13 +3,13 @@
  * The replica forwards the requests to the coordinator and limits their number.
  */
 
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import type { Effect } from "../../../paxos/terms/effect.js";
-import type { Slot } from "../../../paxos/terms/ids.js";
-import type { MembershipChange } from "../../../paxos/terms/message.js";
-import type { Clock } from "../../ports/clock.js";
-import type { Lifecycle } from "../lifecycle/lifecycle.js";
-import type { ReplicaDriver } from "../loop/replica-driver.js";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import type { Effect } from "../../../paxos/terms/effect.ts";
+import type { Slot } from "../../../paxos/terms/ids.ts";
+import type { MembershipChange } from "../../../paxos/terms/message.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Lifecycle } from "../lifecycle/lifecycle.ts";
+import type { ReplicaDriver } from "../loop/replica-driver.ts";
 
 /** `slot`: where the change was decided, 0 where nothing had to be changed. `isOpen`: it may have been made, or may be yet. */
 export type ChangeOutcome =

@@ -1,5 +1,5 @@
 /** The sentence that tells a client why its request was not answered. It names servers, never internals. */
-import type { ReplicaStatus } from "../../../paxos/replica.js";
+import type { ReplicaStatus } from "../../../paxos/replica.ts";
 
 /** A server that keeps up lacks no more slots than are in flight, by default. */
 const LAG_USUAL_MAX = 64;

@@ -2,12 +2,12 @@
  * Tells a Forward that waits at the coordinator from a lost one, so that its writes cross the link once. A late Forward is repeated without
  * its writes. A coordinator that holds them confirms it, which puts off the resend.
  */
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import type { Address, Micros } from "../../../paxos/terms/ids.js";
-import type { ReplicaDriver } from "../loop/replica-driver.js";
-import type { ForwardedCall, Sent } from "./write.js";
-import type { WriteQueue } from "./write-queue.js";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import type { Address, Micros } from "../../../paxos/terms/ids.ts";
+import type { ReplicaDriver } from "../loop/replica-driver.ts";
+import type { ForwardedCall, Sent } from "./write.ts";
+import type { WriteQueue } from "./write-queue.ts";
 
 const LATE_MS = 300;
 

@@ -1,10 +1,10 @@
 /** The bound on what a peer's ForwardReply may hold. */
 import { equal, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { ByteWriter, MalformedBytes } from "../../../base/bytes.js";
-import { revision } from "../../kv/model.js";
-import { encodeReply } from "../../kv/operations/reply.js";
-import { readForwardedReplies } from "./forwards.js";
+import { ByteWriter, MalformedBytes } from "../../../base/bytes.ts";
+import { revision } from "../../kv/model.ts";
+import { encodeReply } from "../../kv/operations/reply.ts";
+import { readForwardedReplies } from "./forwards.ts";
 
 test("readForwardedReplies takes 65,536 replies, and no more", () => {
   const one = new ByteWriter()

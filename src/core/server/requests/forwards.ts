@@ -2,13 +2,13 @@
  * Forwards as the coordinator answers them: the replies to another server's writes, those of one turn of the event loop as one message.
  * An Inform precedes them, so the other server has usually applied the commands and answered its clients when they arrive.
  */
-import { ByteReader, ByteWriter, MalformedBytes } from "../../../base/bytes.js";
-import { type SessionId, sessionId } from "../../kv/model.js";
-import { BatchCursor } from "../../kv/operations/batch.js";
-import { decodeCommand } from "../../kv/operations/command.js";
-import { decodeReply, encodeReply, pairBytesOf, type Reply } from "../../kv/operations/reply.js";
-import type { ReplicaDriver } from "../loop/replica-driver.js";
-import type { ForwardedCall, WriteNumber } from "./write.js";
+import { ByteReader, ByteWriter, MalformedBytes } from "../../../base/bytes.ts";
+import { type SessionId, sessionId } from "../../kv/model.ts";
+import { BatchCursor } from "../../kv/operations/batch.ts";
+import { decodeCommand } from "../../kv/operations/command.ts";
+import { decodeReply, encodeReply, pairBytesOf, type Reply } from "../../kv/operations/reply.ts";
+import type { ReplicaDriver } from "../loop/replica-driver.ts";
+import type { ForwardedCall, WriteNumber } from "./write.ts";
 
 /** A message is sent before the end of the turn once it has about this size. */
 const REPLY_PART_BYTES = 1024 * 1024;

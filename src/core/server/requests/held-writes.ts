@@ -2,12 +2,12 @@
  * Only so many writes of our clients are under way at once. The others are held back, and their callers take turns. So a caller that asks
  * for little passes one that asks for much, here and at the coordinator, and only the greediest is refused when too many are held.
  */
-import type { Budget } from "../../../base/budgets.js";
-import { type Caller, NOBODY } from "../../kv/auth/model.js";
-import { SESSION_OUTSTANDING_MAX } from "../../kv/limits.js";
-import type { Buffers } from "../terms/memory.js";
-import { CallerQueue } from "./caller-queue.js";
-import { isWaiting, type Load, type Write, type WriteWaiter } from "./write.js";
+import type { Budget } from "../../../base/budgets.ts";
+import { type Caller, NOBODY } from "../../kv/auth/model.ts";
+import { SESSION_OUTSTANDING_MAX } from "../../kv/limits.ts";
+import type { Buffers } from "../terms/memory.ts";
+import { CallerQueue } from "./caller-queue.ts";
+import { isWaiting, type Load, type Write, type WriteWaiter } from "./write.ts";
 
 /** Limits on our clients' writes that are under way. Enough to keep the log busy; each one more would only delay those that follow. */
 export const WRITES_UNDER_WAY_MAX = SESSION_OUTSTANDING_MAX;

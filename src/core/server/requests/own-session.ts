@@ -2,10 +2,10 @@
  * The server's own session, used for clients that have none, so that the server's retries never apply a write twice. It assigns sequence
  * numbers, finds a write by its number, and tracks the first unanswered one. This is a hot path, so the lookup uses an array.
  */
-import { assert } from "../../../base/assert.js";
-import { SESSION_OUTSTANDING_MAX } from "../../kv/limits.js";
-import type { SessionId } from "../../kv/model.js";
-import type { Write } from "./write.js";
+import { assert } from "../../../base/assert.ts";
+import { SESSION_OUTSTANDING_MAX } from "../../kv/limits.ts";
+import type { SessionId } from "../../kv/model.ts";
+import type { Write } from "./write.ts";
 
 export class OwnSession {
   /** Null until one is registered, and again once that has expired. */

@@ -1,10 +1,10 @@
 /** A server's probe of itself, in virtual time: it fails where a write would, also while every Ping is answered. */
 import { equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../../sim/testing/test-cluster.js";
-import { present } from "../../../base/assert.js";
-import { PROBE_MS } from "./probe.js";
-import { READS_WAITING_MAX } from "./reads.js";
+import { TestCluster } from "../../../../sim/testing/test-cluster.ts";
+import { present } from "../../../base/assert.ts";
+import { PROBE_MS } from "./probe.ts";
+import { READS_WAITING_MAX } from "./reads.ts";
 
 async function probe(cluster: TestCluster, index: number): Promise<string> {
   const box: { outcome: { text: string; error: null } | null } = { outcome: null };

@@ -2,11 +2,11 @@
  * Finds out whether a write sent to this server would be answered now, without making one. Pings cannot tell: they go to all peers, so
  * they are answered also when two links lead to each other's servers, and they pass the data that waits for a thin link.
  */
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import type { Clock } from "../../ports/clock.js";
-import { until } from "../lifecycle/waiting.js";
-import type { RequestMeter } from "../meters/request-meter.js";
-import type { ReadWaiter } from "./reads.js";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { until } from "../lifecycle/waiting.ts";
+import type { RequestMeter } from "../meters/request-meter.ts";
+import type { ReadWaiter } from "./reads.ts";
 
 /** A server that takes longer to answer is stuck, not busy. */
 export const PROBE_MS = 5000;

@@ -2,21 +2,21 @@
 
 import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { TestClock } from "../../../../sim/testing/test-clock.js";
-import { assert, present } from "../../../base/assert.js";
-import { ByteWriter } from "../../../base/bytes.js";
-import { type Address, address } from "../../../paxos/terms/ids.js";
-import type { Forward, ForwardReply } from "../../../paxos/terms/message.js";
-import { NO_LEASE, NO_SESSION, revision, sessionId } from "../../kv/model.js";
-import { BatchBuilder, BatchCursor } from "../../kv/operations/batch.js";
-import { encodePlainPut } from "../../kv/operations/command.js";
-import { encodeReply, type Reply } from "../../kv/operations/reply.js";
-import { RequestMeter } from "../meters/request-meter.js";
-import { buffersWithin } from "../terms/memory.js";
-import { randomOf } from "../testing/random-of.js";
-import { REPLY_BYTES_MAX } from "./forwards.js";
-import { FORWARD_RETRY_MS, Proposals } from "./proposals.js";
-import type { ReadWaiter } from "./reads.js";
+import { TestClock } from "../../../../sim/testing/test-clock.ts";
+import { assert, present } from "../../../base/assert.ts";
+import { ByteWriter } from "../../../base/bytes.ts";
+import { type Address, address } from "../../../paxos/terms/ids.ts";
+import type { Forward, ForwardReply } from "../../../paxos/terms/message.ts";
+import { NO_LEASE, NO_SESSION, revision, sessionId } from "../../kv/model.ts";
+import { BatchBuilder, BatchCursor } from "../../kv/operations/batch.ts";
+import { encodePlainPut } from "../../kv/operations/command.ts";
+import { encodeReply, type Reply } from "../../kv/operations/reply.ts";
+import { RequestMeter } from "../meters/request-meter.ts";
+import { buffersWithin } from "../terms/memory.ts";
+import { randomOf } from "../testing/random-of.ts";
+import { REPLY_BYTES_MAX } from "./forwards.ts";
+import { FORWARD_RETRY_MS, Proposals } from "./proposals.ts";
+import type { ReadWaiter } from "./reads.ts";
 
 const a = address("127.0.0.1:9000");
 const b = address("127.0.0.1:9001");

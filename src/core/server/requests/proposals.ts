@@ -7,26 +7,26 @@
  * No write waits longer than the take-over, and none is applied twice.
  */
 
-import { MalformedBytes } from "../../../base/bytes.js";
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import { commandsBatch } from "../../../paxos/terms/batch.js";
-import type { Address, Micros } from "../../../paxos/terms/ids.js";
-import type { Forward, ForwardReply } from "../../../paxos/terms/message.js";
-import { BatchBuilder } from "../../kv/operations/batch.js";
-import type { Clock } from "../../ports/clock.js";
-import type { Random } from "../../ports/random.js";
-import type { ReplicaDriver } from "../loop/replica-driver.js";
-import type { RequestMeter } from "../meters/request-meter.js";
-import type { Notices } from "../monitors/notices.js";
-import type { Recorder } from "../recording/recorder.js";
-import type { ServerConfig } from "../terms/config.js";
-import { drawNonce } from "../terms/draws.js";
-import type { Buffers } from "../terms/memory.js";
-import { ForwardQueries } from "./forward-queries.js";
-import { ForwardReplies, readForward, readForwardedReplies } from "./forwards.js";
-import type { ReadWaiter } from "./reads.js";
-import type { Sent } from "./write.js";
-import { type BatchCaps, WriteQueue } from "./write-queue.js";
+import { MalformedBytes } from "../../../base/bytes.ts";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import { commandsBatch } from "../../../paxos/terms/batch.ts";
+import type { Address, Micros } from "../../../paxos/terms/ids.ts";
+import type { Forward, ForwardReply } from "../../../paxos/terms/message.ts";
+import { BatchBuilder } from "../../kv/operations/batch.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Random } from "../../ports/random.ts";
+import type { ReplicaDriver } from "../loop/replica-driver.ts";
+import type { RequestMeter } from "../meters/request-meter.ts";
+import type { Notices } from "../monitors/notices.ts";
+import type { Recorder } from "../recording/recorder.ts";
+import type { ServerConfig } from "../terms/config.ts";
+import { drawNonce } from "../terms/draws.ts";
+import type { Buffers } from "../terms/memory.ts";
+import { ForwardQueries } from "./forward-queries.ts";
+import { ForwardReplies, readForward, readForwardedReplies } from "./forwards.ts";
+import type { ReadWaiter } from "./reads.ts";
+import type { Sent } from "./write.ts";
+import { type BatchCaps, WriteQueue } from "./write-queue.ts";
 
 /** A Forward that nobody answered for this long is sent again. */
 export const FORWARD_RETRY_MS = 1000;

@@ -2,11 +2,11 @@
 
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { slot } from "../../../paxos/terms/ids.js";
-import type { TimelessEvent } from "../loop/replica-driver.js";
-import { buffersWithin } from "../terms/memory.js";
-import { SCAN_INTERVAL_MS, SCAN_WAITING_MIN } from "../terms/waiters.js";
-import { ANSWER_BYTES_A_TURN, Reads } from "./reads.js";
+import { slot } from "../../../paxos/terms/ids.ts";
+import type { TimelessEvent } from "../loop/replica-driver.ts";
+import { buffersWithin } from "../terms/memory.ts";
+import { SCAN_INTERVAL_MS, SCAN_WAITING_MIN } from "../terms/waiters.ts";
+import { ANSWER_BYTES_A_TURN, Reads } from "./reads.ts";
 
 const late = (): string => "The request was not answered in time: no server coordinates.";
 

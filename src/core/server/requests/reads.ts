@@ -3,15 +3,15 @@
  * one Ping round however many they are. A read is answered from any state that has applied the index the replica named.
  * It must never answer before that, and never twice.
  */
-import type { Budget } from "../../../base/budgets.js";
-import type { Micros, Slot } from "../../../paxos/terms/ids.js";
-import type { Applier } from "../loop/applier.js";
-import type { ReplicaDriver } from "../loop/replica-driver.js";
-import type { RequestMeter } from "../meters/request-meter.js";
-import type { Buffers } from "../terms/memory.js";
-import { StoreError } from "../terms/store-error.js";
-import type { Outage } from "../terms/wait-policy.js";
-import { type Waiter, Waiters } from "../terms/waiters.js";
+import type { Budget } from "../../../base/budgets.ts";
+import type { Micros, Slot } from "../../../paxos/terms/ids.ts";
+import type { Applier } from "../loop/applier.ts";
+import type { ReplicaDriver } from "../loop/replica-driver.ts";
+import type { RequestMeter } from "../meters/request-meter.ts";
+import type { Buffers } from "../terms/memory.ts";
+import { StoreError } from "../terms/store-error.ts";
+import type { Outage } from "../terms/wait-policy.ts";
+import { type Waiter, Waiters } from "../terms/waiters.ts";
 
 export interface ReadWaiter extends Waiter {
   /** A read of the server's own, which is not counted as a request. */

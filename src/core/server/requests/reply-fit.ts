@@ -2,8 +2,8 @@
  * Checks that a reply is of the right kind for its command. A mismatch comes from a faulty coordinator, or from a client that reuses a
  * sequence number and gets the first write's reply. It must never reach code that relies on the reply's type.
  */
-import { COMMAND_TAG, tagAt } from "../../kv/operations/command.js";
-import type { Reply } from "../../kv/operations/reply.js";
+import { COMMAND_TAG, tagAt } from "../../kv/operations/command.ts";
+import type { Reply } from "../../kv/operations/reply.ts";
 
 /** Each command, and its reply unless that is a refusal. */
 const REPLIES: Readonly<Record<keyof typeof COMMAND_TAG, Reply["kind"]>> = {

@@ -2,16 +2,16 @@
  * Keeps writes out of the log that the state machine would refuse for lack of a right (PROTOCOL §5.5). It only saves work: whatever
  * passes here is checked again when it is applied.
  */
-import type { Budget } from "../../../base/budgets.js";
-import type { Caller } from "../../kv/auth/model.js";
-import { checkCommand, checkOwner } from "../../kv/auth/rights.js";
-import type { KvError } from "../../kv/error.js";
-import type { KvStore } from "../../kv/kv-store.js";
-import { type Command, decodeCommand } from "../../kv/operations/command.js";
-import type { Buffers } from "../terms/memory.js";
-import { StoreError } from "../terms/store-error.js";
-import type { ReadWaiter } from "./reads.js";
-import type { WriteNumber, WriteWaiter } from "./write.js";
+import type { Budget } from "../../../base/budgets.ts";
+import type { Caller } from "../../kv/auth/model.ts";
+import { checkCommand, checkOwner } from "../../kv/auth/rights.ts";
+import type { KvError } from "../../kv/error.ts";
+import type { KvStore } from "../../kv/kv-store.ts";
+import { type Command, decodeCommand } from "../../kv/operations/command.ts";
+import type { Buffers } from "../terms/memory.ts";
+import { StoreError } from "../terms/store-error.ts";
+import type { ReadWaiter } from "./reads.ts";
+import type { WriteNumber, WriteWaiter } from "./write.ts";
 
 /** A write with a client's number may repeat one that was applied, so only the log can refuse it for its keys. */
 export function checkAtDoor(store: KvStore, caller: Caller, command: Command, number: WriteNumber | undefined): KvError | undefined {

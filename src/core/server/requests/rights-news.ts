@@ -1,6 +1,6 @@
 /** Tells the rest of the server of changes of users, before anything that was applied after them reaches a watcher. */
-import type { Auth } from "../../kv/auth/auth-table.js";
-import type { AppliedChange } from "../../kv/auth/model.js";
+import type { Auth } from "../../kv/auth/auth-table.ts";
+import type { AppliedChange } from "../../kv/auth/model.ts";
 
 export class RightsNews {
   private auth: Auth;

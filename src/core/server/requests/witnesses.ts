@@ -2,12 +2,12 @@
  * Tells calls whether it was their own command that ran under their number, for the audit log. A reply does not say so: it may be the kept
  * reply to another command, and none comes after the deadline, though the write may still be applied.
  */
-import type { Budget } from "../../../base/budgets.js";
-import { equalBytes } from "../../../base/bytes.js";
-import { NO_SESSION } from "../../kv/model.js";
-import type { Execution, Reply } from "../../kv/operations/reply.js";
-import type { Buffers } from "../terms/memory.js";
-import type { Write, WriteNumber, WriteWaiter } from "./write.js";
+import type { Budget } from "../../../base/budgets.ts";
+import { equalBytes } from "../../../base/bytes.ts";
+import { NO_SESSION } from "../../kv/model.ts";
+import type { Execution, Reply } from "../../kv/operations/reply.ts";
+import type { Buffers } from "../terms/memory.ts";
+import type { Write, WriteNumber, WriteWaiter } from "./write.ts";
 
 /** The memory of a command that is followed after its call failed, besides its bytes. */
 const OVERDUE_OVERHEAD_BYTES = 1024;

@@ -5,28 +5,28 @@
  *
  * A call must never be answered twice. Once its write was sent, it must never be told "not applied", unless the state machine refused it.
  */
-import type { Budget } from "../../../base/budgets.js";
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import type { Micros } from "../../../paxos/terms/ids.js";
-import type { Caller } from "../../kv/auth/model.js";
-import type { KvErrorKind } from "../../kv/error.js";
-import { NO_SESSION, type SessionId } from "../../kv/model.js";
-import type { BatchBuilder } from "../../kv/operations/batch.js";
-import { encodeCommand } from "../../kv/operations/command.js";
-import type { Execution, Reply, ReplySink } from "../../kv/operations/reply.js";
-import type { ReplicaDriver } from "../loop/replica-driver.js";
-import type { RequestMeter } from "../meters/request-meter.js";
-import type { Buffers } from "../terms/memory.js";
-import { numberTaken, StoreError, type StoreErrorCode } from "../terms/store-error.js";
-import type { Outage } from "../terms/wait-policy.js";
-import { Waiters } from "../terms/waiters.js";
-import { ARENA_BYTES } from "./arena.js";
-import type { ForwardedCommand, ForwardedReply, ForwardReplies } from "./forwards.js";
-import { HeldWrites } from "./held-writes.js";
-import { OwnSession } from "./own-session.js";
-import { isReplyTo, isSameSort } from "./reply-fit.js";
-import { Witnesses } from "./witnesses.js";
-import { type ForwardedCall, isWaiting, type Load, type Sent, type Write, type WriteNumber, type WriteWaiter } from "./write.js";
+import type { Budget } from "../../../base/budgets.ts";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import type { Micros } from "../../../paxos/terms/ids.ts";
+import type { Caller } from "../../kv/auth/model.ts";
+import type { KvErrorKind } from "../../kv/error.ts";
+import { NO_SESSION, type SessionId } from "../../kv/model.ts";
+import type { BatchBuilder } from "../../kv/operations/batch.ts";
+import { encodeCommand } from "../../kv/operations/command.ts";
+import type { Execution, Reply, ReplySink } from "../../kv/operations/reply.ts";
+import type { ReplicaDriver } from "../loop/replica-driver.ts";
+import type { RequestMeter } from "../meters/request-meter.ts";
+import type { Buffers } from "../terms/memory.ts";
+import { numberTaken, StoreError, type StoreErrorCode } from "../terms/store-error.ts";
+import type { Outage } from "../terms/wait-policy.ts";
+import { Waiters } from "../terms/waiters.ts";
+import { ARENA_BYTES } from "./arena.ts";
+import type { ForwardedCommand, ForwardedReply, ForwardReplies } from "./forwards.ts";
+import { HeldWrites } from "./held-writes.ts";
+import { OwnSession } from "./own-session.ts";
+import { isReplyTo, isSameSort } from "./reply-fit.ts";
+import { Witnesses } from "./witnesses.ts";
+import { type ForwardedCall, isWaiting, type Load, type Sent, type Write, type WriteNumber, type WriteWaiter } from "./write.ts";
 
 /** The limit on waiting writes. It applies separately to our own clients and to other servers. */
 export const WRITES_WAITING_MAX = 65_536;

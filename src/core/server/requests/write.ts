@@ -1,10 +1,10 @@
 /** A write on its way, and its waiters. write-queue.ts moves it on. */
-import type { ByteWriter } from "../../../base/bytes.js";
-import type { Address, Micros } from "../../../paxos/terms/ids.js";
-import type { SessionId } from "../../kv/model.js";
-import type { Execution, Reply } from "../../kv/operations/reply.js";
-import type { Arrival } from "../meters/request-meter.js";
-import type { Waiter } from "../terms/waiters.js";
+import type { ByteWriter } from "../../../base/bytes.ts";
+import type { Address, Micros } from "../../../paxos/terms/ids.ts";
+import type { SessionId } from "../../kv/model.ts";
+import type { Execution, Reply } from "../../kv/operations/reply.ts";
+import type { Arrival } from "../meters/request-meter.ts";
+import type { Waiter } from "../terms/waiters.ts";
 
 export interface WriteWaiter extends Waiter {
   /** The client's address and port. Writes without one take turns as one caller. */

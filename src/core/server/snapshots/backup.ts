@@ -1,11 +1,11 @@
 /** A backup being streamed: a view of the whole state, its position in the log, and a hash of the chunks sent. It changes nothing. */
-import { type ReplicaState, snapshotBase } from "../../../paxos/replica.js";
-import { slot } from "../../../paxos/terms/ids.js";
-import type { KvStore, ReadView } from "../../kv/kv-store.js";
-import type { Pin, Revision } from "../../kv/model.js";
-import type { SnapshotBase } from "../../ports/snapshot-store.js";
-import { type ChunkPlace, encodeEnd, encodeHead, hashChunks, placeOf, SNAPSHOT_HEAD_BYTES } from "../../storage/snapshots/snapshot-file.js";
-import { withoutSpentOrigin } from "../lifecycle/origin.js";
+import { type ReplicaState, snapshotBase } from "../../../paxos/replica.ts";
+import { slot } from "../../../paxos/terms/ids.ts";
+import type { KvStore, ReadView } from "../../kv/kv-store.ts";
+import type { Pin, Revision } from "../../kv/model.ts";
+import type { SnapshotBase } from "../../ports/snapshot-store.ts";
+import { type ChunkPlace, encodeEnd, encodeHead, hashChunks, placeOf, SNAPSHOT_HEAD_BYTES } from "../../storage/snapshots/snapshot-file.ts";
+import { withoutSpentOrigin } from "../lifecycle/origin.ts";
 
 export class Backup {
   readonly base: SnapshotBase;

@@ -1,10 +1,10 @@
 /** Whole servers in virtual time, one of which finds a changed byte in its files while it serves a peer. */
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../../sim/testing/test-cluster.js";
-import { present } from "../../../base/assert.js";
-import { SnapshotNewer } from "../../kv/snapshot/snapshot-format.js";
-import { SnapshotRestore } from "../../kv/snapshot/snapshot-restore.js";
+import { TestCluster } from "../../../../sim/testing/test-cluster.ts";
+import { present } from "../../../base/assert.ts";
+import { SnapshotNewer } from "../../kv/snapshot/snapshot-format.ts";
+import { SnapshotRestore } from "../../kv/snapshot/snapshot-restore.ts";
 
 const MARK = "the marked value";
 

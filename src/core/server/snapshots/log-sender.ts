@@ -1,10 +1,10 @@
 /** Sends lagging peers the decided batches that are only on disk. It must never let a peer's repeated requests pile up reads. */
-import { PARTS_AHEAD_MAX } from "../../../paxos/replica.js";
-import type { Address } from "../../../paxos/terms/ids.js";
-import type { PeerNetwork } from "../../ports/peer-network.js";
-import type { Wal } from "../../ports/wal.js";
-import type { Lifecycle } from "../lifecycle/lifecycle.js";
-import type { ServerEffect } from "../loop/replica-driver.js";
+import { PARTS_AHEAD_MAX } from "../../../paxos/replica.ts";
+import type { Address } from "../../../paxos/terms/ids.ts";
+import type { PeerNetwork } from "../../ports/peer-network.ts";
+import type { Wal } from "../../ports/wal.ts";
+import type { Lifecycle } from "../lifecycle/lifecycle.ts";
+import type { ServerEffect } from "../loop/replica-driver.ts";
 
 /** The parts of the server that the sender uses. */
 export type LogSenderOptions = {

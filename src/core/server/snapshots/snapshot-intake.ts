@@ -2,24 +2,24 @@
  * Takes a peer's snapshot: stores its chunks, and builds a fresh state machine from them while more arrive. That one replaces ours
  * atomically, and only after the whole file is verified and durable. A full disk or a wrong snapshot only ends the transfer.
  */
-import { assert } from "../../../base/assert.js";
-import { MalformedBytes } from "../../../base/bytes.js";
-import { promptCollection } from "../../../base/native.js";
-import type { SnapshotMeta } from "../../../paxos/terms/message.js";
-import type { KvStore, Restore } from "../../kv/kv-store.js";
-import { SnapshotFailure } from "../../kv/snapshot/snapshot-format.js";
-import type { Clock } from "../../ports/clock.js";
-import type { MemoryLimit } from "../../ports/memory-limit.js";
-import type { SnapshotReceiver, SnapshotStore } from "../../ports/snapshot-store.js";
-import { endUnlessFull } from "../../storage/storage-failure.js";
-import type { Lifecycle } from "../lifecycle/lifecycle.js";
-import { loadStore } from "../lifecycle/load-store.js";
-import type { Applier } from "../loop/applier.js";
-import type { ReplicaDriver, ServerEffect } from "../loop/replica-driver.js";
-import type { MemoryGuard } from "../monitors/memory-guard.js";
-import type { WriteQueue } from "../requests/write-queue.js";
-import type { Logger } from "../terms/logger.js";
-import type { ServerStorage } from "../terms/storage-port.js";
+import { assert } from "../../../base/assert.ts";
+import { MalformedBytes } from "../../../base/bytes.ts";
+import { promptCollection } from "../../../base/native.ts";
+import type { SnapshotMeta } from "../../../paxos/terms/message.ts";
+import type { KvStore, Restore } from "../../kv/kv-store.ts";
+import { SnapshotFailure } from "../../kv/snapshot/snapshot-format.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { MemoryLimit } from "../../ports/memory-limit.ts";
+import type { SnapshotReceiver, SnapshotStore } from "../../ports/snapshot-store.ts";
+import { endUnlessFull } from "../../storage/storage-failure.ts";
+import type { Lifecycle } from "../lifecycle/lifecycle.ts";
+import { loadStore } from "../lifecycle/load-store.ts";
+import type { Applier } from "../loop/applier.ts";
+import type { ReplicaDriver, ServerEffect } from "../loop/replica-driver.ts";
+import type { MemoryGuard } from "../monitors/memory-guard.ts";
+import type { WriteQueue } from "../requests/write-queue.ts";
+import type { Logger } from "../terms/logger.ts";
+import type { ServerStorage } from "../terms/storage-port.ts";
 
 const DROPPED = "This server loads the state of another one, and has no memory to keep its own meanwhile.";
 

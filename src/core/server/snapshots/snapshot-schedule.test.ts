@@ -1,7 +1,7 @@
 /** When snapshots are due, at sizes that no test could write. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { SnapshotSchedule } from "./snapshot-schedule.js";
+import { SnapshotSchedule } from "./snapshot-schedule.ts";
 
 const [MB, GB] = [1e6, 1e9];
 const CONFIG = { snapshotEverySlots: 100_000, snapshotEveryBytes: 128 * MB };

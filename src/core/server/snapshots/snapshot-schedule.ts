@@ -1,7 +1,7 @@
 /** Says when a snapshot is worth its cost. It must never take one, and never ask for one while nothing changes. */
-import type { Micros } from "../../../paxos/terms/ids.js";
-import { BLOCK_BYTES } from "../../storage/limits.js";
-import type { ServerConfig } from "../terms/config.js";
+import type { Micros } from "../../../paxos/terms/ids.ts";
+import { BLOCK_BYTES } from "../../storage/limits.ts";
+import type { ServerConfig } from "../terms/config.ts";
 
 /** What a slot may take on disk besides its payload: the rest of its block, and a seal. */
 const SLOT_BYTES = 2 * BLOCK_BYTES;

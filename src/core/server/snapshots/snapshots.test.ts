@@ -4,24 +4,24 @@
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import type { SimDisk } from "../../../../sim/disk/sim-disk.js";
-import { TestClock } from "../../../../sim/testing/test-clock.js";
-import { TestCluster } from "../../../../sim/testing/test-cluster.js";
-import { TestDisk } from "../../../../sim/testing/test-disk.js";
-import { present } from "../../../base/assert.js";
-import { ZERO_HASH } from "../../../base/hash64.js";
-import { crc32 } from "../../../base/native.js";
-import { SLOW } from "../../../base/testing/run-settings.js";
-import { createReplica } from "../../../paxos/replica.js";
-import { genesisConfiguration } from "../../../paxos/terms/configuration.js";
-import { address, diskId, slot } from "../../../paxos/terms/ids.js";
-import type { SnapshotMeta } from "../../../paxos/terms/message.js";
-import { Store } from "../../kv/store.js";
-import { hashChunks } from "../../storage/snapshots/snapshot-file.js";
-import { openWorld } from "../../storage/testing/storage-world.js";
-import { Applier } from "../loop/applier.js";
-import { SILENT_LOGGER } from "../terms/logger.js";
-import { Snapshots } from "./snapshots.js";
+import type { SimDisk } from "../../../../sim/disk/sim-disk.ts";
+import { TestClock } from "../../../../sim/testing/test-clock.ts";
+import { TestCluster } from "../../../../sim/testing/test-cluster.ts";
+import { TestDisk } from "../../../../sim/testing/test-disk.ts";
+import { present } from "../../../base/assert.ts";
+import { ZERO_HASH } from "../../../base/hash64.ts";
+import { crc32 } from "../../../base/native.ts";
+import { SLOW } from "../../../base/testing/run-settings.ts";
+import { createReplica } from "../../../paxos/replica.ts";
+import { genesisConfiguration } from "../../../paxos/terms/configuration.ts";
+import { address, diskId, slot } from "../../../paxos/terms/ids.ts";
+import type { SnapshotMeta } from "../../../paxos/terms/message.ts";
+import { Store } from "../../kv/store.ts";
+import { hashChunks } from "../../storage/snapshots/snapshot-file.ts";
+import { openWorld } from "../../storage/testing/storage-world.ts";
+import { Applier } from "../loop/applier.ts";
+import { SILENT_LOGGER } from "../terms/logger.ts";
+import { Snapshots } from "./snapshots.ts";
 
 const SELF = address("127.0.0.1:9000");
 const META: SnapshotMeta = {

@@ -4,23 +4,23 @@
  * Any other failure ends the server.
  */
 
-import { assert } from "../../../base/assert.js";
-import { crc32 } from "../../../base/native.js";
-import { formatBytes, timeText } from "../../../base/quantities.js";
-import { LONG_SLICE_UNITS } from "../../../base/slices.js";
-import { bytesFrom, configurationAt, isRising, snapshotBase } from "../../../paxos/replica.js";
-import { type Micros, type Slot, slot as slotOf } from "../../../paxos/terms/ids.js";
-import type { SnapshotMeta } from "../../../paxos/terms/message.js";
-import type { Durable } from "../../../paxos/terms/record.js";
-import type { KvStore, ReadView } from "../../kv/kv-store.js";
-import type { PeerNetwork } from "../../ports/peer-network.js";
-import type { SnapshotBase, SnapshotWriter } from "../../ports/snapshot-store.js";
-import { endUnlessFull, StorageFailure } from "../../storage/storage-failure.js";
-import type { ServerEffect } from "../loop/replica-driver.js";
-import type { ServerConfig } from "../terms/config.js";
-import type { ServerStorage } from "../terms/storage-port.js";
-import { type IntakeEffect, type IntakeOptions, SnapshotIntake } from "./snapshot-intake.js";
-import { roomSlotsOf, type ScheduleConfig, SnapshotSchedule } from "./snapshot-schedule.js";
+import { assert } from "../../../base/assert.ts";
+import { crc32 } from "../../../base/native.ts";
+import { formatBytes, timeText } from "../../../base/quantities.ts";
+import { LONG_SLICE_UNITS } from "../../../base/slices.ts";
+import { bytesFrom, configurationAt, isRising, snapshotBase } from "../../../paxos/replica.ts";
+import { type Micros, type Slot, slot as slotOf } from "../../../paxos/terms/ids.ts";
+import type { SnapshotMeta } from "../../../paxos/terms/message.ts";
+import type { Durable } from "../../../paxos/terms/record.ts";
+import type { KvStore, ReadView } from "../../kv/kv-store.ts";
+import type { PeerNetwork } from "../../ports/peer-network.ts";
+import type { SnapshotBase, SnapshotWriter } from "../../ports/snapshot-store.ts";
+import { endUnlessFull, StorageFailure } from "../../storage/storage-failure.ts";
+import type { ServerEffect } from "../loop/replica-driver.ts";
+import type { ServerConfig } from "../terms/config.ts";
+import type { ServerStorage } from "../terms/storage-port.ts";
+import { type IntakeEffect, type IntakeOptions, SnapshotIntake } from "./snapshot-intake.ts";
+import { roomSlotsOf, type ScheduleConfig, SnapshotSchedule } from "./snapshot-schedule.ts";
 
 const PAUSE_MS = 1;
 

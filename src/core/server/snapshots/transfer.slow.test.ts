@@ -1,13 +1,13 @@
 /** A snapshot of several chunks on its way to a server that was away, with whole servers in virtual time. */
 import { deepEqual, equal, fail, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../../sim/testing/test-cluster.js";
-import { present } from "../../../base/assert.js";
-import { crc32 } from "../../../base/native.js";
-import { SnapshotFailure } from "../../kv/snapshot/snapshot-format.js";
-import { SnapshotRestore } from "../../kv/snapshot/snapshot-restore.js";
-import { MemoryGuard } from "../monitors/memory-guard.js";
-import type { ServerConfig } from "../terms/config.js";
+import { TestCluster } from "../../../../sim/testing/test-cluster.ts";
+import { present } from "../../../base/assert.ts";
+import { crc32 } from "../../../base/native.ts";
+import { SnapshotFailure } from "../../kv/snapshot/snapshot-format.ts";
+import { SnapshotRestore } from "../../kv/snapshot/snapshot-restore.ts";
+import { MemoryGuard } from "../monitors/memory-guard.ts";
+import type { ServerConfig } from "../terms/config.ts";
 
 const KEYS = 40;
 const VALUE_BYTES = 100_000;

@@ -1,11 +1,11 @@
 /** Compares a data directory with the settings that a server is started with. */
 
-import { isSameAddress, lowestAddress } from "../../../base/address.js";
-import { fingerprintOf } from "../../../paxos/membership/restored.js";
-import type { Configuration } from "../../../paxos/terms/configuration.js";
-import type { Durable } from "../../../paxos/terms/record.js";
-import { StorageFailure } from "../../storage/storage-failure.js";
-import type { ServerConfig } from "../terms/config.js";
+import { isSameAddress, lowestAddress } from "../../../base/address.ts";
+import { fingerprintOf } from "../../../paxos/membership/restored.ts";
+import type { Configuration } from "../../../paxos/terms/configuration.ts";
+import type { Durable } from "../../../paxos/terms/record.ts";
+import { StorageFailure } from "../../storage/storage-failure.ts";
+import type { ServerConfig } from "../terms/config.ts";
 
 /** The settings, with each IPv6 address in the form that the cluster has for it. */
 export function withSpellings(config: ServerConfig, durable: Durable): ServerConfig {

@@ -1,19 +1,19 @@
 /** A start that applies the log while it reads it, against one that reads it again afterwards. On a disk in memory. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TestDisk } from "../../../../sim/testing/test-disk.js";
-import { commandsBatch, NOOP_BATCH } from "../../../paxos/terms/batch.js";
-import { slot } from "../../../paxos/terms/ids.js";
-import { lastStored, type WalRecord } from "../../../paxos/terms/record.js";
-import { Store } from "../../kv/store.js";
-import { bytes, chunksOf, payloadOf, run } from "../../kv/testing/kit.js";
-import { segmentName, snapshotName } from "../../storage/directory/layout.js";
-import { BLOCK_BYTES } from "../../storage/limits.js";
-import { commit, DIRECTORY, IDENTITY, openWorld, salvageOf, snapshotBase, trimTo } from "../../storage/testing/storage-world.js";
-import { replayText } from "../knowledge.js";
-import { loadStore } from "../lifecycle/load-store.js";
-import { EarlyReplay } from "./early-replay.js";
-import { applyEntries, applyPiece, replayStored } from "./replay.js";
+import { TestDisk } from "../../../../sim/testing/test-disk.ts";
+import { commandsBatch, NOOP_BATCH } from "../../../paxos/terms/batch.ts";
+import { slot } from "../../../paxos/terms/ids.ts";
+import { lastStored, type WalRecord } from "../../../paxos/terms/record.ts";
+import { Store } from "../../kv/store.ts";
+import { bytes, chunksOf, payloadOf, run } from "../../kv/testing/kit.ts";
+import { segmentName, snapshotName } from "../../storage/directory/layout.ts";
+import { BLOCK_BYTES } from "../../storage/limits.ts";
+import { commit, DIRECTORY, IDENTITY, openWorld, salvageOf, snapshotBase, trimTo } from "../../storage/testing/storage-world.ts";
+import { replayText } from "../knowledge.ts";
+import { loadStore } from "../lifecycle/load-store.ts";
+import { EarlyReplay } from "./early-replay.ts";
+import { applyEntries, applyPiece, replayStored } from "./replay.ts";
 
 const SLOTS = 40;
 const SNAPSHOT_SLOT = 9;

@@ -3,20 +3,20 @@
  * Nobody sees this store until recovery has ended, and it is known to come from the recovered snapshot and values. Otherwise it is dropped,
  * and the start loads them afterwards (`replayStored`). So only that way reports damage.
  */
-import { present } from "../../../base/assert.js";
-import type { Hash64 } from "../../../base/hash64.js";
-import type { Configuration } from "../../../paxos/terms/configuration.js";
-import { type Slot, slot as slotOf } from "../../../paxos/terms/ids.js";
-import { type Durable, durableDecided, heldValue, lastStored } from "../../../paxos/terms/record.js";
-import type { KvStore } from "../../kv/kv-store.js";
-import type { SessionLimits } from "../../kv/sessions/session-table.js";
-import { Store } from "../../kv/store.js";
-import type { LogFollower } from "../../ports/log-follower.js";
-import type { SnapshotStore } from "../../ports/snapshot-store.js";
-import { loadingText, replayText } from "../knowledge.js";
-import { loadStore } from "../lifecycle/load-store.js";
-import { takeOrigin } from "../lifecycle/origin.js";
-import { applyPiece, pause, pieceOf, type ReplayParts } from "./replay.js";
+import { present } from "../../../base/assert.ts";
+import type { Hash64 } from "../../../base/hash64.ts";
+import type { Configuration } from "../../../paxos/terms/configuration.ts";
+import { type Slot, slot as slotOf } from "../../../paxos/terms/ids.ts";
+import { type Durable, durableDecided, heldValue, lastStored } from "../../../paxos/terms/record.ts";
+import type { KvStore } from "../../kv/kv-store.ts";
+import type { SessionLimits } from "../../kv/sessions/session-table.ts";
+import { Store } from "../../kv/store.ts";
+import type { LogFollower } from "../../ports/log-follower.ts";
+import type { SnapshotStore } from "../../ports/snapshot-store.ts";
+import { loadingText, replayText } from "../knowledge.ts";
+import { loadStore } from "../lifecycle/load-store.ts";
+import { takeOrigin } from "../lifecycle/origin.ts";
+import { applyPiece, pause, pieceOf, type ReplayParts } from "./replay.ts";
 
 export type EarlyReplayOptions = ReplayParts & {
   readonly sessions?: SessionLimits | undefined;

@@ -2,14 +2,14 @@
  * Members restore a snapshot at different times, so none of them can take the new revision from its clock. A restore only marks the disk,
  * and the revisions jump when the cluster is founded, by the founder's clock (PROTOCOL §4.8).
  */
-import { ByteWriter } from "../../../base/bytes.js";
-import { chainHash, type Hash64, hashBytes } from "../../../base/hash64.js";
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import { fingerprintOf } from "../../../paxos/membership/restored.js";
-import type { SnapshotMeta } from "../../../paxos/terms/message.js";
-import type { Durable } from "../../../paxos/terms/record.js";
-import type { Jump } from "../../../paxos/terms/state.js";
-import { CLOCK_REVISION_MAX, revisionSkip, skipRevisions } from "./revision-skip.js";
+import { ByteWriter } from "../../../base/bytes.ts";
+import { chainHash, type Hash64, hashBytes } from "../../../base/hash64.ts";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import { fingerprintOf } from "../../../paxos/membership/restored.ts";
+import type { SnapshotMeta } from "../../../paxos/terms/message.ts";
+import type { Durable } from "../../../paxos/terms/record.ts";
+import type { Jump } from "../../../paxos/terms/state.ts";
+import { CLOCK_REVISION_MAX, revisionSkip, skipRevisions } from "./revision-skip.ts";
 
 /** The chain of a restored snapshot. It depends only on the state, and on whether a jump is due: that is the mark. */
 export function restoredChain({ index, stateHash }: Pick<SnapshotMeta, "index" | "stateHash">, revision: number, jumps: boolean): Hash64 {

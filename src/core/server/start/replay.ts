@@ -2,22 +2,22 @@
  * Applies the old part of the log at start-up, piece by piece: the log may be as large as the state, and must not need as much memory
  * again. `replayStored` reads it from the disk, where `EarlyReplay` gave no store. The replica applies the rest, which it holds in memory.
  */
-import { present } from "../../../base/assert.js";
-import { MalformedBytes } from "../../../base/bytes.js";
-import { LEVEL_MAX } from "../../../base/levels.js";
-import { type Batch, batchBytes, configurationAfter } from "../../../paxos/terms/batch.js";
-import { type Configuration, levelOf } from "../../../paxos/terms/configuration.js";
-import { type Slot, slot as slotOf } from "../../../paxos/terms/ids.js";
-import { type Durable, heldValue, lastStored } from "../../../paxos/terms/record.js";
-import type { KvStore } from "../../kv/kv-store.js";
-import { rulesOf } from "../../kv/old-rules.js";
-import type { ReplySink } from "../../kv/operations/reply.js";
-import type { Clock } from "../../ports/clock.js";
-import { type MemoryLimit, NO_MEMORY_LIMIT } from "../../ports/memory-limit.js";
-import type { Storage } from "../../storage/storage.js";
-import { REMEDY_CORRUPT, StorageFailure } from "../../storage/storage-failure.js";
-import { takeOrigin } from "../lifecycle/origin.js";
-import { marksWithin, roomWithin } from "../terms/memory.js";
+import { present } from "../../../base/assert.ts";
+import { MalformedBytes } from "../../../base/bytes.ts";
+import { LEVEL_MAX } from "../../../base/levels.ts";
+import { type Batch, batchBytes, configurationAfter } from "../../../paxos/terms/batch.ts";
+import { type Configuration, levelOf } from "../../../paxos/terms/configuration.ts";
+import { type Slot, slot as slotOf } from "../../../paxos/terms/ids.ts";
+import { type Durable, heldValue, lastStored } from "../../../paxos/terms/record.ts";
+import type { KvStore } from "../../kv/kv-store.ts";
+import { rulesOf } from "../../kv/old-rules.ts";
+import type { ReplySink } from "../../kv/operations/reply.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { type MemoryLimit, NO_MEMORY_LIMIT } from "../../ports/memory-limit.ts";
+import type { Storage } from "../../storage/storage.ts";
+import { REMEDY_CORRUPT, StorageFailure } from "../../storage/storage-failure.ts";
+import { takeOrigin } from "../lifecycle/origin.ts";
+import { marksWithin, roomWithin } from "../terms/memory.ts";
 
 /** The most that is read or applied at once, unless one batch is larger. */
 const PIECE_BYTES = 4 * 1024 * 1024;

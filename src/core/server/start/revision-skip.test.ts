@@ -1,15 +1,15 @@
 /** The revision after a restore, against the formula in docs/reference/restore.md. At today's dates, a jump takes many commands. */
 import { deepEqual, equal, fail } from "node:assert/strict";
 import { test } from "node:test";
-import { hashBytes } from "../../../base/hash64.js";
-import { diskId, slot } from "../../../paxos/terms/ids.js";
-import { type Durable, emptyDurable } from "../../../paxos/terms/record.js";
-import { Store } from "../../kv/store.js";
-import { bytes, put } from "../../kv/testing/kit.js";
-import { CONFIGURATION } from "../../storage/testing/storage-world.js";
-import { jumpOf, restoredChain } from "./founding-jump.js";
-import { applyEntries } from "./replay.js";
-import { revisionSkip, skipRevisions } from "./revision-skip.js";
+import { hashBytes } from "../../../base/hash64.ts";
+import { diskId, slot } from "../../../paxos/terms/ids.ts";
+import { type Durable, emptyDurable } from "../../../paxos/terms/record.ts";
+import { Store } from "../../kv/store.ts";
+import { bytes, put } from "../../kv/testing/kit.ts";
+import { CONFIGURATION } from "../../storage/testing/storage-world.ts";
+import { jumpOf, restoredChain } from "./founding-jump.ts";
+import { applyEntries } from "./replay.ts";
+import { revisionSkip, skipRevisions } from "./revision-skip.ts";
 
 const DATES = ["2025-01-01T00:00:01Z", "2027-01-09T10:20:30.456Z", "2045-06-01T00:00:00Z"].map(Date.parse);
 

@@ -3,10 +3,10 @@
  * restored from the same file, or on another machine. Only the clock knows of these, so a cluster starts at the revision that it shows.
  */
 
-import { type Batch, commandsBatch } from "../../../paxos/terms/batch.js";
-import { NO_SESSION } from "../../kv/model.js";
-import { BatchBuilder } from "../../kv/operations/batch.js";
-import { encodeCommand, SKIP_REVISIONS_MAX } from "../../kv/operations/command.js";
+import { type Batch, commandsBatch } from "../../../paxos/terms/batch.ts";
+import { NO_SESSION } from "../../kv/model.ts";
+import { BatchBuilder } from "../../kv/operations/batch.ts";
+import { encodeCommand, SKIP_REVISIONS_MAX } from "../../kv/operations/command.ts";
 
 /** The clock shows revision 0 at the start of 2025. Never change these two: clusters of earlier versions rely on them. */
 const ORIGIN_MS = 1_735_689_600_000;

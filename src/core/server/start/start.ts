@@ -1,26 +1,26 @@
 /** The way from an open data directory to a server, for production and for the simulator. */
 
-import { fingerprintOf } from "../../../paxos/membership/restored.js";
-import { isSecondStore } from "../../../paxos/safety/quarantine.js";
-import { durableDecided } from "../../../paxos/terms/record.js";
-import { onlyRoot } from "../../kv/auth/listing.js";
-import type { KvStore } from "../../kv/kv-store.js";
-import type { SessionLimits } from "../../kv/sessions/session-table.js";
-import { SnapshotFailure, SnapshotNewer, SnapshotTorn } from "../../kv/snapshot/snapshot-format.js";
-import { Store } from "../../kv/store.js";
-import type { Storage } from "../../storage/storage.js";
-import { REMEDY_CORRUPT, StorageFailure } from "../../storage/storage-failure.js";
-import { loadingText, replayText } from "../knowledge.js";
-import { loadStore } from "../lifecycle/load-store.js";
-import { Server } from "../server.js";
-import type { ServerConfig } from "../terms/config.js";
-import type { Logger } from "../terms/logger.js";
-import type { ServerOptions } from "../terms/server-options.js";
-import { awaitsMembers, checkDirectory, withFounders, withSpellings } from "./directory-checks.js";
-import type { EarlyReplay } from "./early-replay.js";
-import { jumpOf } from "./founding-jump.js";
-import { replayStored } from "./replay.js";
-import { revisionSkip } from "./revision-skip.js";
+import { fingerprintOf } from "../../../paxos/membership/restored.ts";
+import { isSecondStore } from "../../../paxos/safety/quarantine.ts";
+import { durableDecided } from "../../../paxos/terms/record.ts";
+import { onlyRoot } from "../../kv/auth/listing.ts";
+import type { KvStore } from "../../kv/kv-store.ts";
+import type { SessionLimits } from "../../kv/sessions/session-table.ts";
+import { SnapshotFailure, SnapshotNewer, SnapshotTorn } from "../../kv/snapshot/snapshot-format.ts";
+import { Store } from "../../kv/store.ts";
+import type { Storage } from "../../storage/storage.ts";
+import { REMEDY_CORRUPT, StorageFailure } from "../../storage/storage-failure.ts";
+import { loadingText, replayText } from "../knowledge.ts";
+import { loadStore } from "../lifecycle/load-store.ts";
+import { Server } from "../server.ts";
+import type { ServerConfig } from "../terms/config.ts";
+import type { Logger } from "../terms/logger.ts";
+import type { ServerOptions } from "../terms/server-options.ts";
+import { awaitsMembers, checkDirectory, withFounders, withSpellings } from "./directory-checks.ts";
+import type { EarlyReplay } from "./early-replay.ts";
+import { jumpOf } from "./founding-jump.ts";
+import { replayStored } from "./replay.ts";
+import { revisionSkip } from "./revision-skip.ts";
 
 const REMEDY_TORN =
   "No key is lost. If the other servers serve without this one (see `synod status`), set its data directory aside and start it with an " +

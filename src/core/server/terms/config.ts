@@ -4,9 +4,9 @@
  * it in and has checked it.
  */
 
-import type { ClusterId } from "../../../paxos/terms/ids.js";
-import { PRIORITY_MAX } from "../../../paxos/terms/message.js";
-import { TXN_OPERATIONS_HIGHEST } from "../../kv/limits.js";
+import type { ClusterId } from "../../../paxos/terms/ids.ts";
+import { PRIORITY_MAX } from "../../../paxos/terms/message.ts";
+import { TXN_OPERATIONS_HIGHEST } from "../../kv/limits.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

@@ -1,6 +1,6 @@
 /** Numbers from true randomness: seeds of generators, and nonces. */
-import { toHex } from "../../../base/bytes.js";
-import type { Random } from "../../ports/random.js";
+import { toHex } from "../../../base/bytes.ts";
+import type { Random } from "../../ports/random.ts";
 
 /** A seed of 48 bits. */
 export function drawSeed(random: Random): number {

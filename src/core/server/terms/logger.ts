@@ -1,6 +1,6 @@
 /** The server layer's structured log: a stable code, a sentence and plain fields. It must never contain a secret or a user's value. */
-import type { LogCode } from "../../../base/log-codes.js";
-import type { Message } from "../../../paxos/terms/message.js";
+import type { LogCode } from "../../../base/log-codes.ts";
+import type { Message } from "../../../paxos/terms/message.ts";
 
 /** Plain values that go with a line of the log. */
 export type LogFields = Readonly<Record<string, string | number | boolean | null>>;

@@ -2,11 +2,11 @@
  * How a server divides the memory that it may use (`max_memory_bytes`). These figures differ between servers, so they may refuse a request
  * where it arrives, or make a server propose a command. They must never change what a command does.
  */
-import { Budgets, type Share } from "../../../base/budgets.js";
-import { FIRST_TABLE_BYTES } from "../../kv/versions/mvcc.js";
-import { FREE_PAGES_MIN } from "../../kv/versions/reclaim.js";
-import { PAGE_BYTES, SPARE_PAGES_MAX, smallPageBytesWithin } from "../../kv/versions/slab.js";
-import { LIMITS } from "./config.js";
+import { Budgets, type Share } from "../../../base/budgets.ts";
+import { FIRST_TABLE_BYTES } from "../../kv/versions/mvcc.ts";
+import { FREE_PAGES_MIN } from "../../kv/versions/reclaim.ts";
+import { PAGE_BYTES, SPARE_PAGES_MAX, smallPageBytesWithin } from "../../kv/versions/slab.ts";
+import { LIMITS } from "./config.ts";
 
 const MIB = 1024 * 1024;
 

@@ -1,18 +1,18 @@
 /** The options of a server: settings, clock, network and disk, the recovered state, and callbacks for its end. Types only. */
 
-import type { Durable } from "../../../paxos/terms/record.js";
-import type { Jump } from "../../../paxos/terms/state.js";
-import type { KvStore, Restore } from "../../kv/kv-store.js";
-import type { LeaseTiming } from "../../kv/leases/beats.js";
-import type { Clock } from "../../ports/clock.js";
-import type { MemoryLimit } from "../../ports/memory-limit.js";
-import type { PeerNetwork } from "../../ports/peer-network.js";
-import type { Random } from "../../ports/random.js";
-import type { Trace } from "../../ports/trace.js";
-import type { ServerConfig } from "./config.js";
-import type { Logger, MessageLine } from "./logger.js";
-import type { Buffers } from "./memory.js";
-import type { ServerStorage } from "./storage-port.js";
+import type { Durable } from "../../../paxos/terms/record.ts";
+import type { Jump } from "../../../paxos/terms/state.ts";
+import type { KvStore, Restore } from "../../kv/kv-store.ts";
+import type { LeaseTiming } from "../../kv/leases/beats.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { MemoryLimit } from "../../ports/memory-limit.ts";
+import type { PeerNetwork } from "../../ports/peer-network.ts";
+import type { Random } from "../../ports/random.ts";
+import type { Trace } from "../../ports/trace.ts";
+import type { ServerConfig } from "./config.ts";
+import type { Logger, MessageLine } from "./logger.ts";
+import type { Buffers } from "./memory.ts";
+import type { ServerStorage } from "./storage-port.ts";
 
 export type ServerOptions = {
   readonly config: ServerConfig;

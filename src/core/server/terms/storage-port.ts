@@ -1,5 +1,5 @@
 /** The part of an opened data directory that the server layer uses. */
-import type { Storage } from "../../storage/storage.js";
+import type { Storage } from "../../storage/storage.ts";
 
 /** Nothing may be committed after `close` was called. */
 export type ServerStorage = Pick<

@@ -1,12 +1,12 @@
 /** Requests that need a coordinator, in whole servers in virtual time: how long they wait without one, and under a slow one. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../../sim/testing/test-cluster.js";
-import { present } from "../../../base/assert.js";
-import { utf8Encode } from "../../../base/utf8.js";
-import type { WriteWaiter } from "../requests/write.js";
-import type { Server } from "../server.js";
-import type { StoreError } from "./store-error.js";
+import { TestCluster } from "../../../../sim/testing/test-cluster.ts";
+import { present } from "../../../base/assert.ts";
+import { utf8Encode } from "../../../base/utf8.ts";
+import type { WriteWaiter } from "../requests/write.ts";
+import type { Server } from "../server.ts";
+import type { StoreError } from "./store-error.ts";
 
 const SETTINGS = { requestTimeoutMs: 1000, removeAfterMs: 0 };
 

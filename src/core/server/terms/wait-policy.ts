@@ -1,5 +1,5 @@
 /** The rule for a call that cannot be served now: whether it waits on, or fails and with which code (PROTOCOL §5.6). */
-import type { Micros } from "../../../paxos/terms/ids.js";
+import type { Micros } from "../../../paxos/terms/ids.ts";
 
 /** etcd's default election timeout. An etcd member goes on believing in a dead leader for at least this long. */
 export const ETCD_ELECTION_MS = 1000;

@@ -3,10 +3,10 @@
  * call that is answered in time costs no memory here.
  */
 
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import type { Micros } from "../../../paxos/terms/ids.js";
-import { StoreError } from "./store-error.js";
-import { type Progress, type Situation, type Verdict, verdictOf, type Wait } from "./wait-policy.js";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import type { Micros } from "../../../paxos/terms/ids.ts";
+import { StoreError } from "./store-error.ts";
+import { type Progress, type Situation, type Verdict, verdictOf, type Wait } from "./wait-policy.ts";
 
 /** A call that waits. It is answered or failed, exactly once. */
 export interface Waiter extends Wait {

@@ -1,5 +1,5 @@
 /** Randomness for tests that care which number is drawn. */
-import type { Random } from "../../ports/random.js";
+import type { Random } from "../../ports/random.ts";
 
 /** Draws what `next` gives, in as many bytes as are asked for. */
 export function randomOf(next: () => bigint): Random {

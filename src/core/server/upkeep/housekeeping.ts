@@ -5,21 +5,21 @@
  * replays its log or installs a snapshot takes revisions for younger than they are: history may be kept longer, never shorter.
  */
 
-import { Samples } from "../../../base/samples.js";
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import type { Micros } from "../../../paxos/terms/ids.js";
-import { type Caller, SERVER } from "../../kv/auth/model.js";
-import { stampOf } from "../../kv/auth/rights.js";
-import type { KvStore } from "../../kv/kv-store.js";
-import { type Command, encodeCommand, encodeSigned } from "../../kv/operations/command.js";
-import type { Applier } from "../loop/applier.js";
-import type { ReplicaDriver } from "../loop/replica-driver.js";
-import type { Write } from "../requests/write.js";
-import type { WriteQueue } from "../requests/write-queue.js";
-import type { ServerConfig } from "../terms/config.js";
-import { quotaWithin } from "../terms/memory.js";
-import type { Retention } from "./retention.js";
-import { TableLimits } from "./table-limits.js";
+import { Samples } from "../../../base/samples.ts";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import type { Micros } from "../../../paxos/terms/ids.ts";
+import { type Caller, SERVER } from "../../kv/auth/model.ts";
+import { stampOf } from "../../kv/auth/rights.ts";
+import type { KvStore } from "../../kv/kv-store.ts";
+import { type Command, encodeCommand, encodeSigned } from "../../kv/operations/command.ts";
+import type { Applier } from "../loop/applier.ts";
+import type { ReplicaDriver } from "../loop/replica-driver.ts";
+import type { Write } from "../requests/write.ts";
+import type { WriteQueue } from "../requests/write-queue.ts";
+import type { ServerConfig } from "../terms/config.ts";
+import { quotaWithin } from "../terms/memory.ts";
+import type { Retention } from "./retention.ts";
+import { TableLimits } from "./table-limits.ts";
 
 /** How often the coordinator checks. */
 export const CHECK_INTERVAL_MS = 1000;

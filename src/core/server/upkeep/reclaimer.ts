@@ -1,11 +1,11 @@
 /** Reclaims compacted history, gaps and free rows in small slices, so that no request waits for it. The guard reviews what is left. */
 
-import { promptCollection } from "../../../base/native.js";
-import { SLICE_UNITS } from "../../../base/slices.js";
-import type { TimerHandle } from "../../ports/clock.js";
-import type { Lifecycle } from "../lifecycle/lifecycle.js";
-import type { Applier } from "../loop/applier.js";
-import type { MemoryGuard } from "../monitors/memory-guard.js";
+import { promptCollection } from "../../../base/native.ts";
+import { SLICE_UNITS } from "../../../base/slices.ts";
+import type { TimerHandle } from "../../ports/clock.ts";
+import type { Lifecycle } from "../lifecycle/lifecycle.ts";
+import type { Applier } from "../loop/applier.ts";
+import type { MemoryGuard } from "../monitors/memory-guard.ts";
 
 const PAUSE_MS = 1;
 /** When the store has let go of this much memory, the runtime is prompted to return it to the system. */

@@ -2,15 +2,15 @@
  * How much history the coordinator keeps (PROTOCOL §5.2). A retention by age or by revisions is honoured as far as quota and memory allow.
  * It must never be cut short without a warning.
  */
-import { formatBytes } from "../../../base/quantities.js";
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import { utf8Encode } from "../../../base/utf8.js";
-import type { Micros } from "../../../paxos/terms/ids.js";
-import type { KvStore } from "../../kv/kv-store.js";
-import type { Clock } from "../../ports/clock.js";
-import type { ServerConfig } from "../terms/config.js";
-import type { Logger } from "../terms/logger.js";
-import { historyBytesWithin } from "../terms/memory.js";
+import { formatBytes } from "../../../base/quantities.ts";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import { utf8Encode } from "../../../base/utf8.ts";
+import type { Micros } from "../../../paxos/terms/ids.ts";
+import type { KvStore } from "../../kv/kv-store.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { ServerConfig } from "../terms/config.ts";
+import type { Logger } from "../terms/logger.ts";
+import { historyBytesWithin } from "../terms/memory.ts";
 
 /** History that exceeds its limit is cut to this share of it, so that compactions are rare. A retention loses less. */
 const SHARE_KEPT = 0.5;

@@ -1,15 +1,15 @@
 /** Tokens, sessions, users and roles on simulated servers with so little memory that a few hundred fill their room. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { TestCluster } from "../../../../sim/testing/test-cluster.js";
-import { type AuthChange, type Caller, OPERATOR } from "../../kv/auth/model.js";
-import type { SessionId } from "../../kv/model.js";
-import type { Command } from "../../kv/operations/command.js";
-import type { Reply } from "../../kv/operations/reply.js";
-import { bytes } from "../../kv/testing/kit.js";
-import { addUser, idOf, outcomeOf, permit, settingUp } from "../../kv/testing/users.js";
-import type { WriteNumber } from "../requests/write.js";
-import { dataBytesWithin, tableBytesWithin } from "../terms/memory.js";
+import { TestCluster } from "../../../../sim/testing/test-cluster.ts";
+import { type AuthChange, type Caller, OPERATOR } from "../../kv/auth/model.ts";
+import type { SessionId } from "../../kv/model.ts";
+import type { Command } from "../../kv/operations/command.ts";
+import type { Reply } from "../../kv/operations/reply.ts";
+import { bytes } from "../../kv/testing/kit.ts";
+import { addUser, idOf, outcomeOf, permit, settingUp } from "../../kv/testing/users.ts";
+import type { WriteNumber } from "../requests/write.ts";
+import { dataBytesWithin, tableBytesWithin } from "../terms/memory.ts";
 
 const MEMORY = 2 * 1024 * 1024;
 const ROOM = tableBytesWithin(MEMORY);

@@ -2,14 +2,14 @@
  * Keeps tokens and clients' sessions within the memory of the smallest server (PROTOCOL §5.2). The state machine's own limits are the same
  * for every size of server, so the coordinator ends the surplus by commands. A client that loses either simply gets a new one.
  */
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import type { Micros } from "../../../paxos/terms/ids.js";
-import { type Caller, digestsByCommand, NOBODY, SERVER } from "../../kv/auth/model.js";
-import type { KvStore } from "../../kv/kv-store.js";
-import type { Command } from "../../kv/operations/command.js";
-import type { Session } from "../../kv/sessions/session.js";
-import { isWaiting, type Write } from "../requests/write.js";
-import { tableBytesWithin } from "../terms/memory.js";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import type { Micros } from "../../../paxos/terms/ids.ts";
+import { type Caller, digestsByCommand, NOBODY, SERVER } from "../../kv/auth/model.ts";
+import type { KvStore } from "../../kv/kv-store.ts";
+import type { Command } from "../../kv/operations/command.ts";
+import type { Session } from "../../kv/sessions/session.ts";
+import { isWaiting, type Write } from "../requests/write.ts";
+import { tableBytesWithin } from "../terms/memory.ts";
 
 /** A round walks a whole table, so it frees more than it must, and then pauses. */
 const SHARE_KEPT = 7 / 8;

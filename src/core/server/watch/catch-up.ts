@@ -3,12 +3,12 @@
  * requests. A turn begins where the longest waiting watcher is, and takes along all that it passes, so they share the work and stay
  * together from then on. A watcher whose next revision has been compacted is told so and ends.
  */
-import type { KvStore } from "../../kv/kv-store.js";
-import { type Revision, revision } from "../../kv/model.js";
-import type { Budget, Sliced } from "../../kv/operations/budget.js";
-import type { EventsMark } from "./events.js";
-import { type Topic, TopicIndex } from "./topic-index.js";
-import type { Watcher } from "./watcher.js";
+import type { KvStore } from "../../kv/kv-store.ts";
+import { type Revision, revision } from "../../kv/model.ts";
+import type { Budget, Sliced } from "../../kv/operations/budget.ts";
+import type { EventsMark } from "./events.ts";
+import { type Topic, TopicIndex } from "./topic-index.ts";
+import type { Watcher } from "./watcher.ts";
 
 /** Limits of a turn: bytes and events gathered, and events read. */
 const TURN_BYTES = 1024 * 1024;

@@ -2,11 +2,11 @@
  * The events that watchers of one interest are handed: where they lie in the history, and how large they are. They are not copied, so this
  * takes the same memory for one event as for a million.
  */
-import { present } from "../../../base/assert.js";
-import type { EventsWanted, HistoryReader, PinnedPairs } from "../../kv/kv-store.js";
-import { type HistoryEvent, type LeaseId, newFound, type Pair, type PairList, revision } from "../../kv/model.js";
-import type { Positions } from "../../kv/versions/positions.js";
-import { type Interest, wants } from "./interest.js";
+import { present } from "../../../base/assert.ts";
+import type { EventsWanted, HistoryReader, PinnedPairs } from "../../kv/kv-store.ts";
+import { type HistoryEvent, type LeaseId, newFound, type Pair, type PairList, revision } from "../../kv/model.ts";
+import type { Positions } from "../../kv/versions/positions.ts";
+import { type Interest, wants } from "./interest.ts";
 
 /** The cost of reading an event again and of encoding it, in units of about a microsecond, and the bytes that are encoded in one unit. */
 const READ_UNITS = 0.1;

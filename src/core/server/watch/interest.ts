@@ -1,7 +1,7 @@
 /** The events that a watcher wants, and whether a given one is among them. Knows no revisions. */
-import { byteString } from "../../../base/bytes.js";
-import type { HistoryReader } from "../../kv/kv-store.js";
-import { isOpenEnd } from "../../kv/model.js";
+import { byteString } from "../../../base/bytes.ts";
+import type { HistoryReader } from "../../kv/kv-store.ts";
+import { isOpenEnd } from "../../kv/model.ts";
 
 /** Which events a watcher wants: of one key or a range (as in `RangeRequest`), of one kind or both, with the pair before or without. */
 export type Interest = {

@@ -6,12 +6,12 @@
  * Opening or removing a topic must therefore never walk over the others. For the same reason the positions of gathered events are kept
  * once for each file, and not for each topic.
  */
-import type { HistoryReader } from "../../kv/kv-store.js";
-import { isOpenEnd } from "../../kv/model.js";
-import { Positions } from "../../kv/versions/positions.js";
-import { Events } from "./events.js";
-import { type Interest, nameOf, wants } from "./interest.js";
-import type { Watcher } from "./watcher.js";
+import type { HistoryReader } from "../../kv/kv-store.ts";
+import { isOpenEnd } from "../../kv/model.ts";
+import { Positions } from "../../kv/versions/positions.ts";
+import { Events } from "./events.ts";
+import { type Interest, nameOf, wants } from "./interest.ts";
+import type { Watcher } from "./watcher.ts";
 
 /** FNV-1a. */
 const HASH_START = 0x811c9dc5 | 0;

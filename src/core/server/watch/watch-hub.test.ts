@@ -5,26 +5,26 @@
 
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { Model } from "../../../../sim/model/model.js";
-import { TestClock } from "../../../../sim/testing/test-clock.js";
-import { compareBytes } from "../../../base/bytes.js";
-import { LEVEL_MAX, LEVEL_MIN } from "../../../base/levels.js";
-import { nextChance, nextInt, type Prng, seedPrng } from "../../../base/prng.js";
-import { ONLY_IN_FULL, SLOW, sized } from "../../../base/testing/run-settings.js";
-import { utf8Decode } from "../../../base/utf8.js";
-import type { KvStore, PinnedPairs } from "../../kv/kv-store.js";
-import { type HistoryEvent, isOpenEnd, type LeaseId, newFound, OPEN_END, prefixEnd, type Revision } from "../../kv/model.js";
-import type { Command } from "../../kv/operations/command.js";
-import { SESSION_LIMITS } from "../../kv/sessions/session-table.js";
-import { Store } from "../../kv/store.js";
-import { randomCommand, randomKey } from "../../kv/testing/generate.js";
-import { bytes, chunksOf, DEAF, payloadOf, restoreFrom } from "../../kv/testing/kit.js";
-import { buffersWithin } from "../terms/memory.js";
-import { StoreError } from "../terms/store-error.js";
-import type { Events } from "./events.js";
-import type { Interest } from "./interest.js";
-import { REVISIONS_BEHIND_MAX, WatchHub } from "./watch-hub.js";
-import { type WatchClient, Watcher } from "./watcher.js";
+import { Model } from "../../../../sim/model/model.ts";
+import { TestClock } from "../../../../sim/testing/test-clock.ts";
+import { compareBytes } from "../../../base/bytes.ts";
+import { LEVEL_MAX, LEVEL_MIN } from "../../../base/levels.ts";
+import { nextChance, nextInt, type Prng, seedPrng } from "../../../base/prng.ts";
+import { ONLY_IN_FULL, SLOW, sized } from "../../../base/testing/run-settings.ts";
+import { utf8Decode } from "../../../base/utf8.ts";
+import type { KvStore, PinnedPairs } from "../../kv/kv-store.ts";
+import { type HistoryEvent, isOpenEnd, type LeaseId, newFound, OPEN_END, prefixEnd, type Revision } from "../../kv/model.ts";
+import type { Command } from "../../kv/operations/command.ts";
+import { SESSION_LIMITS } from "../../kv/sessions/session-table.ts";
+import { Store } from "../../kv/store.ts";
+import { randomCommand, randomKey } from "../../kv/testing/generate.ts";
+import { bytes, chunksOf, DEAF, payloadOf, restoreFrom } from "../../kv/testing/kit.ts";
+import { buffersWithin } from "../terms/memory.ts";
+import { StoreError } from "../terms/store-error.ts";
+import type { Events } from "./events.ts";
+import type { Interest } from "./interest.ts";
+import { REVISIONS_BEHIND_MAX, WatchHub } from "./watch-hub.ts";
+import { type WatchClient, Watcher } from "./watcher.ts";
 
 const GONE = new StoreError("unavailable", "not-applied", "gone");
 

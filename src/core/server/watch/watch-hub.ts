@@ -3,20 +3,20 @@
  * Those that keep up share one walk along the end of the history, those that lag share another. Both work in slices, and writes do not wait
  * for them. A client that takes nothing delays nobody: its watcher remembers where it is, and no event waits in memory for it.
  */
-import { present } from "../../../base/assert.js";
-import type { Budget } from "../../../base/budgets.js";
-import { SLICE_UNITS } from "../../../base/slices.js";
-import type { HistoryReader, KvStore } from "../../kv/kv-store.js";
-import { type Revision, revision } from "../../kv/model.js";
-import type { Lifecycle } from "../lifecycle/lifecycle.js";
-import type { Applier } from "../loop/applier.js";
-import type { Buffers } from "../terms/memory.js";
-import { StoreError } from "../terms/store-error.js";
-import { CatchUp, mayJoin } from "./catch-up.js";
-import type { Events } from "./events.js";
-import type { Interest } from "./interest.js";
-import { TopicIndex } from "./topic-index.js";
-import { type WatchClient, type WatchCounts, Watcher } from "./watcher.js";
+import { present } from "../../../base/assert.ts";
+import type { Budget } from "../../../base/budgets.ts";
+import { SLICE_UNITS } from "../../../base/slices.ts";
+import type { HistoryReader, KvStore } from "../../kv/kv-store.ts";
+import { type Revision, revision } from "../../kv/model.ts";
+import type { Lifecycle } from "../lifecycle/lifecycle.ts";
+import type { Applier } from "../loop/applier.ts";
+import type { Buffers } from "../terms/memory.ts";
+import { StoreError } from "../terms/store-error.ts";
+import { CatchUp, mayJoin } from "./catch-up.ts";
+import type { Events } from "./events.ts";
+import type { Interest } from "./interest.ts";
+import { TopicIndex } from "./topic-index.ts";
+import { type WatchClient, type WatchCounts, Watcher } from "./watcher.ts";
 
 /** Work in one turn of the event loop, in units of about a microsecond, and the pause of those that catch up. */
 const TURN_UNITS = 2 * SLICE_UNITS;

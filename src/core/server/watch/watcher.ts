@@ -1,8 +1,8 @@
 /** One watcher, as the hub knows it, and what it needs of the client behind it. */
-import type { Revision } from "../../kv/model.js";
-import type { StoreError } from "../terms/store-error.js";
-import type { Events } from "./events.js";
-import type { Interest } from "./interest.js";
+import type { Revision } from "../../kv/model.ts";
+import type { StoreError } from "../terms/store-error.ts";
+import type { Events } from "./events.ts";
+import type { Interest } from "./interest.ts";
 
 /** The client of a watcher. Its methods must not call back into the hub, except to end watchers. */
 export interface WatchClient {

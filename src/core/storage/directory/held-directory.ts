@@ -4,11 +4,11 @@
  * that write.
  */
 
-import { codeOf } from "../../../base/errors.js";
-import type { Clock } from "../../ports/clock.js";
-import type { DirectoryLock, File, FileSystem } from "../../ports/file.js";
-import { StorageFailure } from "../storage-failure.js";
-import { FORMAT_FILE } from "./layout.js";
+import { codeOf } from "../../../base/errors.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { DirectoryLock, File, FileSystem } from "../../ports/file.ts";
+import { StorageFailure } from "../storage-failure.ts";
+import { FORMAT_FILE } from "./layout.ts";
 
 /** How long the deletion of a directory's files may take, from those of the lock to the format file. */
 const DELETION_MS = 1000;

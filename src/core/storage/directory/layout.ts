@@ -3,12 +3,12 @@
  * Must never touch a file that is not ours.
  */
 
-import { codeOf } from "../../../base/errors.js";
-import { formatOf, isKnownLevel, LEVEL_MIN, levelOfFormat } from "../../../base/levels.js";
-import { utf8Decode, utf8Encode } from "../../../base/utf8.js";
-import type { DirectoryLock, File, FileSystem } from "../../ports/file.js";
-import { FORMAT_VERSION } from "../limits.js";
-import { corrupt, failureOfPlace, guard, StorageFailure } from "../storage-failure.js";
+import { codeOf } from "../../../base/errors.ts";
+import { formatOf, isKnownLevel, LEVEL_MIN, levelOfFormat } from "../../../base/levels.ts";
+import { utf8Decode, utf8Encode } from "../../../base/utf8.ts";
+import type { DirectoryLock, File, FileSystem } from "../../ports/file.ts";
+import { FORMAT_VERSION } from "../limits.ts";
+import { corrupt, failureOfPlace, guard, StorageFailure } from "../storage-failure.ts";
 
 export const FORMAT_FILE = "synod-format";
 export const FORMAT_TEMP = "synod-format.tmp";

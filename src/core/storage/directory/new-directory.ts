@@ -2,25 +2,25 @@
  * Creates a data directory from an existing state, for a forced recovery or a restore.
  * It becomes valid only in the last step, the rename of the format file, so a server refuses to start on the remains of a crash.
  */
-import { toHex } from "../../../base/bytes.js";
-import { codeOf } from "../../../base/errors.js";
-import { LEVEL_MIN } from "../../../base/levels.js";
-import { type DiskId, diskId } from "../../../paxos/terms/ids.js";
-import { emptyDurable, levelOfRecords, type WalRecord } from "../../../paxos/terms/record.js";
-import type { Clock } from "../../ports/clock.js";
-import type { FileSystem } from "../../ports/file.js";
-import type { Random } from "../../ports/random.js";
-import type { SnapshotBase, SnapshotWriter } from "../../ports/snapshot-store.js";
-import { SEGMENT_BYTES_DEFAULT, TAIL_BATCH_BYTES } from "../limits.js";
-import { DiskSnapshotWriter } from "../snapshots/snapshot-writing.js";
-import { failureOf, failureOfPlace, StorageFailure } from "../storage-failure.js";
-import { EndNoteKeeper } from "../wal/end-note.js";
-import { inBatches } from "../wal/live-tail.js";
-import { SegmentPool } from "../wal/segment-pool.js";
-import { SegmentedWal } from "../wal/segmented-wal.js";
-import { whileHeld } from "./held-directory.js";
-import { FORMAT_TEMP, listContent, pathIn, placeFormat, SNAPSHOT_WRITE_TEMP, takePlace, UNFINISHED_FILE, writeFormatAs } from "./layout.js";
-import { SpaceKeeper } from "./space.js";
+import { toHex } from "../../../base/bytes.ts";
+import { codeOf } from "../../../base/errors.ts";
+import { LEVEL_MIN } from "../../../base/levels.ts";
+import { type DiskId, diskId } from "../../../paxos/terms/ids.ts";
+import { emptyDurable, levelOfRecords, type WalRecord } from "../../../paxos/terms/record.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { FileSystem } from "../../ports/file.ts";
+import type { Random } from "../../ports/random.ts";
+import type { SnapshotBase, SnapshotWriter } from "../../ports/snapshot-store.ts";
+import { SEGMENT_BYTES_DEFAULT, TAIL_BATCH_BYTES } from "../limits.ts";
+import { DiskSnapshotWriter } from "../snapshots/snapshot-writing.ts";
+import { failureOf, failureOfPlace, StorageFailure } from "../storage-failure.ts";
+import { EndNoteKeeper } from "../wal/end-note.ts";
+import { inBatches } from "../wal/live-tail.ts";
+import { SegmentPool } from "../wal/segment-pool.ts";
+import { SegmentedWal } from "../wal/segmented-wal.ts";
+import { whileHeld } from "./held-directory.ts";
+import { FORMAT_TEMP, listContent, pathIn, placeFormat, SNAPSHOT_WRITE_TEMP, takePlace, UNFINISHED_FILE, writeFormatAs } from "./layout.ts";
+import { SpaceKeeper } from "./space.ts";
 
 export type NewDirectoryOptions = {
   readonly fileSystem: FileSystem;

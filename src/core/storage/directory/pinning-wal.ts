@@ -2,14 +2,14 @@
  * Raises the format of a data directory before the first record of a higher level is written (PROTOCOL §4.10). So a release that does
  * not know that level refuses the directory by its format file, and never takes the new bytes for damage.
  */
-import type { Hash64 } from "../../../base/hash64.js";
-import type { Batch } from "../../../paxos/terms/batch.js";
-import type { Slot } from "../../../paxos/terms/ids.js";
-import { levelOfRecords, type WalRecord } from "../../../paxos/terms/record.js";
-import type { FileSystem } from "../../ports/file.js";
-import type { Wal } from "../../ports/wal.js";
-import { failureOf, type StorageFailure } from "../storage-failure.js";
-import { writeFormat } from "./layout.js";
+import type { Hash64 } from "../../../base/hash64.ts";
+import type { Batch } from "../../../paxos/terms/batch.ts";
+import type { Slot } from "../../../paxos/terms/ids.ts";
+import { levelOfRecords, type WalRecord } from "../../../paxos/terms/record.ts";
+import type { FileSystem } from "../../ports/file.ts";
+import type { Wal } from "../../ports/wal.ts";
+import { failureOf, type StorageFailure } from "../storage-failure.ts";
+import { writeFormat } from "./layout.ts";
 
 export type PinningWalOptions = {
   readonly wal: Wal;

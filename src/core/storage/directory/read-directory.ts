@@ -2,19 +2,19 @@
  * Reads a data directory for the recovery tools. It is locked and checked as at start-up, but no boot is counted and nothing is copied or
  * deleted. Must never write to it, except for the lock's files. Where a failing disk does not take those, it is read without a lock.
  */
-import { codeOf, isError, isUnreadable } from "../../../base/errors.js";
-import type { Slot } from "../../../paxos/terms/ids.js";
-import type { SnapshotMeta } from "../../../paxos/terms/message.js";
-import { type Durable, durableDecided } from "../../../paxos/terms/record.js";
-import type { FileSystem } from "../../ports/file.js";
-import { chooseSnapshot } from "../snapshots/snapshot-choice.js";
-import { chunksOf } from "../snapshots/snapshot-file.js";
-import { verifySnapshot } from "../snapshots/snapshot-writing.js";
-import { corrupt, failureOf, isDamage, isNoSpace, StorageFailure } from "../storage-failure.js";
-import { checkEnd } from "../wal/end-note.js";
-import { recoverLog } from "../wal/recovery.js";
-import { FORMAT_FILE, missingFormat, pathIn, snapshotName, takeInventory } from "./layout.js";
-import { salvageDirectory } from "./salvage-directory.js";
+import { codeOf, isError, isUnreadable } from "../../../base/errors.ts";
+import type { Slot } from "../../../paxos/terms/ids.ts";
+import type { SnapshotMeta } from "../../../paxos/terms/message.ts";
+import { type Durable, durableDecided } from "../../../paxos/terms/record.ts";
+import type { FileSystem } from "../../ports/file.ts";
+import { chooseSnapshot } from "../snapshots/snapshot-choice.ts";
+import { chunksOf } from "../snapshots/snapshot-file.ts";
+import { verifySnapshot } from "../snapshots/snapshot-writing.ts";
+import { corrupt, failureOf, isDamage, isNoSpace, StorageFailure } from "../storage-failure.ts";
+import { checkEnd } from "../wal/end-note.ts";
+import { recoverLog } from "../wal/recovery.ts";
+import { FORMAT_FILE, missingFormat, pathIn, snapshotName, takeInventory } from "./layout.ts";
+import { salvageDirectory } from "./salvage-directory.ts";
 
 export type ReadDirectory = {
   readonly directory: string;

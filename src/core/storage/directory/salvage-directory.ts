@@ -1,12 +1,12 @@
 /** Takes what is sound from a damaged data directory: its newest whole snapshot, and the values in its log (STORAGE §4). It only reads. */
-import { SLOT_ZERO, UNASSIGNED } from "../../../paxos/terms/ids.js";
-import type { SnapshotMeta } from "../../../paxos/terms/message.js";
-import { applyRecord } from "../../../paxos/terms/record.js";
-import type { FileSystem } from "../../ports/file.js";
-import { examineSnapshot } from "../snapshots/snapshot-choice.js";
-import { StorageFailure, unlessDamaged } from "../storage-failure.js";
-import { type SalvagedLog, salvageLog } from "../wal/salvage.js";
-import { dataFilesOf, listContent, pathIn, snapshotName } from "./layout.js";
+import { SLOT_ZERO, UNASSIGNED } from "../../../paxos/terms/ids.ts";
+import type { SnapshotMeta } from "../../../paxos/terms/message.ts";
+import { applyRecord } from "../../../paxos/terms/record.ts";
+import type { FileSystem } from "../../ports/file.ts";
+import { examineSnapshot } from "../snapshots/snapshot-choice.ts";
+import { StorageFailure, unlessDamaged } from "../storage-failure.ts";
+import { type SalvagedLog, salvageLog } from "../wal/salvage.ts";
+import { dataFilesOf, listContent, pathIn, snapshotName } from "./layout.ts";
 
 /** Without a snapshot or the base of slot 1, the result holds no state, but its values may complete another directory's. */
 export async function salvageDirectory(fileSystem: FileSystem, directory: string): Promise<Pick<SalvagedLog, "durable" | "decidedLast">> {

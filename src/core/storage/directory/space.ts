@@ -3,12 +3,12 @@
  * The caller decides whether to refuse work or to stop.
  */
 
-import { codeOf } from "../../../base/errors.js";
-import type { Clock, TimerHandle } from "../../ports/clock.js";
-import type { File, FileSystem } from "../../ports/file.js";
-import { PREFILL_SLICE_BYTES, SPACE_POLL_MS } from "../limits.js";
-import { failureOf, isNoSpace, type StorageFailure } from "../storage-failure.js";
-import { BALLAST_FILE, FORMAT_FILE, pathIn, removeIfThere, writeAt } from "./layout.js";
+import { codeOf } from "../../../base/errors.ts";
+import type { Clock, TimerHandle } from "../../ports/clock.ts";
+import type { File, FileSystem } from "../../ports/file.ts";
+import { PREFILL_SLICE_BYTES, SPACE_POLL_MS } from "../limits.ts";
+import { failureOf, isNoSpace, type StorageFailure } from "../storage-failure.ts";
+import { BALLAST_FILE, FORMAT_FILE, pathIn, removeIfThere, writeAt } from "./layout.ts";
 
 /** After a refusal, space counts as low for this many checks. A coordinator needs that time to hand over. */
 const REFUSED_CHECKS = 4;

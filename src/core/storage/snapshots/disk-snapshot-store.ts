@@ -2,18 +2,18 @@
  * The snapshots of a data directory. The log determines the current one: `onNamed` is called when its record is on disk.
  * Older ones are then deleted, unless a peer is reading them. Must never delete the snapshot that the newest record on disk names.
  */
-import { assert } from "../../../base/assert.js";
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import type { Slot } from "../../../paxos/terms/ids.js";
-import type { SnapshotMeta } from "../../../paxos/terms/message.js";
-import type { Clock, TimerHandle } from "../../ports/clock.js";
-import type { File, FileSystem } from "../../ports/file.js";
-import type { SnapshotBase, SnapshotReceiver, SnapshotStore, SnapshotWriter } from "../../ports/snapshot-store.js";
-import { pathIn, SNAPSHOT_RECEIVE_TEMP, SNAPSHOT_WRITE_TEMP, snapshotName } from "../directory/layout.js";
-import { SNAPSHOT_SERVED_KEEP_MS } from "../limits.js";
-import { corrupt, failureOf, guard, type StorageFailure } from "../storage-failure.js";
-import { readContent, readPlace, type SnapshotContent } from "./snapshot-file.js";
-import { DiskSnapshotReceiver, DiskSnapshotWriter, type SnapshotSite } from "./snapshot-writing.js";
+import { assert } from "../../../base/assert.ts";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import type { Slot } from "../../../paxos/terms/ids.ts";
+import type { SnapshotMeta } from "../../../paxos/terms/message.ts";
+import type { Clock, TimerHandle } from "../../ports/clock.ts";
+import type { File, FileSystem } from "../../ports/file.ts";
+import type { SnapshotBase, SnapshotReceiver, SnapshotStore, SnapshotWriter } from "../../ports/snapshot-store.ts";
+import { pathIn, SNAPSHOT_RECEIVE_TEMP, SNAPSHOT_WRITE_TEMP, snapshotName } from "../directory/layout.ts";
+import { SNAPSHOT_SERVED_KEEP_MS } from "../limits.ts";
+import { corrupt, failureOf, guard, type StorageFailure } from "../storage-failure.ts";
+import { readContent, readPlace, type SnapshotContent } from "./snapshot-file.ts";
+import { DiskSnapshotReceiver, DiskSnapshotWriter, type SnapshotSite } from "./snapshot-writing.ts";
 
 export type DiskSnapshotStoreOptions = {
   readonly fileSystem: FileSystem;

@@ -2,15 +2,15 @@
  * Chooses the snapshot to start from: the newest one that passes its checks and that the log continues (STORAGE §4). It only reads.
  * A snapshot that the log does not name is a half-made one and never chosen.
  */
-import { ByteWriter, equalBytes } from "../../../base/bytes.js";
-import { writeSnapshotMeta } from "../../../paxos/codec/message-fields.js";
-import type { SnapshotMeta } from "../../../paxos/terms/message.js";
-import type { Durable } from "../../../paxos/terms/record.js";
-import type { FileSystem } from "../../ports/file.js";
-import { openListed, pathIn, snapshotName } from "../directory/layout.js";
-import { corrupt, failureOf, type StorageFailure } from "../storage-failure.js";
-import { readContent } from "./snapshot-file.js";
-import { verifySnapshot } from "./snapshot-writing.js";
+import { ByteWriter, equalBytes } from "../../../base/bytes.ts";
+import { writeSnapshotMeta } from "../../../paxos/codec/message-fields.ts";
+import type { SnapshotMeta } from "../../../paxos/terms/message.ts";
+import type { Durable } from "../../../paxos/terms/record.ts";
+import type { FileSystem } from "../../ports/file.ts";
+import { openListed, pathIn, snapshotName } from "../directory/layout.ts";
+import { corrupt, failureOf, type StorageFailure } from "../storage-failure.ts";
+import { readContent } from "./snapshot-file.ts";
+import { verifySnapshot } from "./snapshot-writing.ts";
 
 export type SnapshotChoice = {
   /** Null: the log goes back to the first slot and needs none. */

@@ -1,10 +1,10 @@
 /** A snapshot file of an earlier format is still read and checked. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TestDisk } from "../../../../sim/testing/test-disk.js";
-import { present } from "../../../base/assert.js";
-import { writeAt } from "../directory/layout.js";
-import { readContent, readPlace } from "./snapshot-file.js";
+import { TestDisk } from "../../../../sim/testing/test-disk.ts";
+import { present } from "../../../base/assert.ts";
+import { writeAt } from "../directory/layout.ts";
+import { readContent, readPlace } from "./snapshot-file.ts";
 
 /** One chunk with the bytes 1, 2, 3, as the code of format 6 wrote it. Must never be made anew. */
 const FORMAT_6 =

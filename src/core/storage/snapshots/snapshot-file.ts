@@ -2,20 +2,20 @@
  * The format of a snapshot file: a short head, the chunks as they came, a footer with the facts and the place and hash of each chunk, and a
  * tail of fixed size that finds the footer. A file without a good tail is not a snapshot. Layout in docs/internals/storage.md.
  */
-import { present } from "../../../base/assert.js";
-import { ByteReader, ByteWriter, MalformedBytes } from "../../../base/bytes.js";
-import { crc32c } from "../../../base/crc32c.js";
-import { chainHash, type Hash64, hashBytes, ZERO_HASH } from "../../../base/hash64.js";
-import { formatOf, isKnownLevel, levelOfFormat } from "../../../base/levels.js";
-import { crc32 } from "../../../base/native.js";
-import { readHash, readSnapshotMeta, writeHash, writeSnapshotMeta } from "../../../paxos/codec/message-fields.js";
-import { levelOf } from "../../../paxos/terms/configuration.js";
-import type { SnapshotMeta } from "../../../paxos/terms/message.js";
-import type { File, FileSystem } from "../../ports/file.js";
-import { newerFormat } from "../directory/layout.js";
-import { LAYOUT_VERSION, SNAPSHOT_CHUNK_MAX, SNAPSHOT_CHUNKS_MAX } from "../limits.js";
-import { corrupt, failureOf } from "../storage-failure.js";
-import { setU64, viewOf } from "../wal/block.js";
+import { present } from "../../../base/assert.ts";
+import { ByteReader, ByteWriter, MalformedBytes } from "../../../base/bytes.ts";
+import { crc32c } from "../../../base/crc32c.ts";
+import { chainHash, type Hash64, hashBytes, ZERO_HASH } from "../../../base/hash64.ts";
+import { formatOf, isKnownLevel, levelOfFormat } from "../../../base/levels.ts";
+import { crc32 } from "../../../base/native.ts";
+import { readHash, readSnapshotMeta, writeHash, writeSnapshotMeta } from "../../../paxos/codec/message-fields.ts";
+import { levelOf } from "../../../paxos/terms/configuration.ts";
+import type { SnapshotMeta } from "../../../paxos/terms/message.ts";
+import type { File, FileSystem } from "../../ports/file.ts";
+import { newerFormat } from "../directory/layout.ts";
+import { LAYOUT_VERSION, SNAPSHOT_CHUNK_MAX, SNAPSHOT_CHUNKS_MAX } from "../limits.ts";
+import { corrupt, failureOf } from "../storage-failure.ts";
+import { setU64, viewOf } from "../wal/block.ts";
 
 /** Where a chunk lies in the file. `hash` identifies it; `crc` is much faster to check, and null in earlier formats. */
 export type ChunkPlace = { readonly offset: number; readonly bytes: number; readonly hash: Hash64; readonly crc: number | null };

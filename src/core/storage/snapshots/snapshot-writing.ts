@@ -2,14 +2,14 @@
  * Writes snapshot files: one of our own state, written front to back, and one that is received in any order.
  * Both end the same way (STORAGE §3): synced, renamed, the directory synced, everything read back; only then do they exist.
  */
-import { assert } from "../../../base/assert.js";
-import { MalformedBytes } from "../../../base/bytes.js";
-import type { SnapshotMeta } from "../../../paxos/terms/message.js";
-import type { File, FileSystem } from "../../ports/file.js";
-import type { SnapshotBase, SnapshotReceiver, SnapshotWriter } from "../../ports/snapshot-store.js";
-import { pathIn, removeIfThere, snapshotName, writeAt } from "../directory/layout.js";
-import { SNAPSHOT_CHUNK_MAX, SNAPSHOT_CHUNKS_MAX, SNAPSHOT_SYNC_BYTES } from "../limits.js";
-import { corrupt, guard } from "../storage-failure.js";
+import { assert } from "../../../base/assert.ts";
+import { MalformedBytes } from "../../../base/bytes.ts";
+import type { SnapshotMeta } from "../../../paxos/terms/message.ts";
+import type { File, FileSystem } from "../../ports/file.ts";
+import type { SnapshotBase, SnapshotReceiver, SnapshotWriter } from "../../ports/snapshot-store.ts";
+import { pathIn, removeIfThere, snapshotName, writeAt } from "../directory/layout.ts";
+import { SNAPSHOT_CHUNK_MAX, SNAPSHOT_CHUNKS_MAX, SNAPSHOT_SYNC_BYTES } from "../limits.ts";
+import { corrupt, guard } from "../storage-failure.ts";
 import {
   type ChunkPlace,
   encodeEnd,
@@ -20,8 +20,8 @@ import {
   readContent,
   readPlace,
   SNAPSHOT_HEAD_BYTES,
-} from "./snapshot-file.js";
-import { WriteBehind } from "./write-behind.js";
+} from "./snapshot-file.ts";
+import { WriteBehind } from "./write-behind.ts";
 
 /** The part of the store that a snapshot writer or receiver needs. */
 export type SnapshotSite = {

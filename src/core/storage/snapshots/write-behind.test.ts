@@ -1,11 +1,11 @@
 /** The snapshot of a new directory, whose writes and syncs run behind: it arrives whole, and no failure is lost. On a disk in memory. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TestDisk } from "../../../../sim/testing/test-disk.js";
-import { SNAPSHOT_WRITE_TEMP } from "../directory/layout.js";
-import { createDirectory } from "../directory/new-directory.js";
-import { SNAPSHOT_CHUNK_MAX } from "../limits.js";
-import { DIRECTORY, snapshotBase, worldParts } from "../testing/storage-world.js";
+import { TestDisk } from "../../../../sim/testing/test-disk.ts";
+import { SNAPSHOT_WRITE_TEMP } from "../directory/layout.ts";
+import { createDirectory } from "../directory/new-directory.ts";
+import { SNAPSHOT_CHUNK_MAX } from "../limits.ts";
+import { DIRECTORY, snapshotBase, worldParts } from "../testing/storage-world.ts";
 
 const CHUNKS = 9;
 

@@ -1,7 +1,7 @@
 /** Keeps one write and one sync of a file under way while the caller makes the next bytes. A failure rejects a later call, `drain` at last. */
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import type { File } from "../../ports/file.js";
-import { writeAt } from "../directory/layout.js";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import type { File } from "../../ports/file.ts";
+import { writeAt } from "../directory/layout.ts";
 
 export class WriteBehind {
   private readonly file: File;

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { File, FileSystem } from "../../ports/file.js";
+import type { File, FileSystem } from "../../ports/file.ts";
 
 export type Place = { readonly fileSystem: FileSystem; readonly directory: string };
 

@@ -3,22 +3,22 @@
  * must give back. Each world has its own clock and its own source of "random" bytes, so that a seed tells the whole story.
  */
 import assert from "node:assert/strict";
-import type { SimDisk } from "../../../../sim/disk/sim-disk.js";
-import { TestClock } from "../../../../sim/testing/test-clock.js";
-import { TestDisk } from "../../../../sim/testing/test-disk.js";
-import { toHex } from "../../../base/bytes.js";
-import { hashBytes } from "../../../base/hash64.js";
-import { nextInt, nextU32, type Prng, seedPrng } from "../../../base/prng.js";
-import { ballot } from "../../../paxos/terms/ballot.js";
-import { commandsBatch } from "../../../paxos/terms/batch.js";
-import { type Configuration, genesisConfiguration } from "../../../paxos/terms/configuration.js";
-import { address, clusterId, diskId, replicaId, slot } from "../../../paxos/terms/ids.js";
-import type { SnapshotMeta } from "../../../paxos/terms/message.js";
-import { applyRecord, copyDurable, type Durable, emptyDurable, type WalRecord } from "../../../paxos/terms/record.js";
-import type { SnapshotStore } from "../../ports/snapshot-store.js";
-import { readDirectory } from "../directory/read-directory.js";
-import { openStorage, type Storage, type StorageOptions } from "../storage.js";
-import { StorageFailure } from "../storage-failure.js";
+import type { SimDisk } from "../../../../sim/disk/sim-disk.ts";
+import { TestClock } from "../../../../sim/testing/test-clock.ts";
+import { TestDisk } from "../../../../sim/testing/test-disk.ts";
+import { toHex } from "../../../base/bytes.ts";
+import { hashBytes } from "../../../base/hash64.ts";
+import { nextInt, nextU32, type Prng, seedPrng } from "../../../base/prng.ts";
+import { ballot } from "../../../paxos/terms/ballot.ts";
+import { commandsBatch } from "../../../paxos/terms/batch.ts";
+import { type Configuration, genesisConfiguration } from "../../../paxos/terms/configuration.ts";
+import { address, clusterId, diskId, replicaId, slot } from "../../../paxos/terms/ids.ts";
+import type { SnapshotMeta } from "../../../paxos/terms/message.ts";
+import { applyRecord, copyDurable, type Durable, emptyDurable, type WalRecord } from "../../../paxos/terms/record.ts";
+import type { SnapshotStore } from "../../ports/snapshot-store.ts";
+import { readDirectory } from "../directory/read-directory.ts";
+import { openStorage, type Storage, type StorageOptions } from "../storage.ts";
+import { StorageFailure } from "../storage-failure.ts";
 
 export const DIRECTORY = "/data";
 export const SMALL_SEGMENT = 32 * 1024;

@@ -2,10 +2,10 @@
  * The header before each batch of the log, and alone as a seal: 104 bytes with a checksum of their own, so that a damaged
  * body still leaves known what was promised and which slots were lost (PROTOCOL §6). Layout in docs/internals/storage.md.
  */
-import { crc32c } from "../../../base/crc32c.js";
-import { type Ballot, ballot } from "../../../paxos/terms/ballot.js";
-import { type Slot, slot } from "../../../paxos/terms/ids.js";
-import { getU64, setU64, viewOf } from "./block.js";
+import { crc32c } from "../../../base/crc32c.ts";
+import { type Ballot, ballot } from "../../../paxos/terms/ballot.ts";
+import { type Slot, slot } from "../../../paxos/terms/ids.ts";
+import { getU64, setU64, viewOf } from "./block.ts";
 
 /** Bytes of a batch header (format). */
 export const BATCH_HEADER_BYTES = 104;

@@ -1,5 +1,5 @@
 /** Small helpers of the block formats: alignment, 64-bit fields in place. Must never allocate per call. */
-import { BLOCK_BYTES } from "../limits.js";
+import { BLOCK_BYTES } from "../limits.ts";
 
 const TWO_32 = 0x1_0000_0000;
 

@@ -2,16 +2,16 @@
  * The one buffer in which commits are made: records are encoded into it behind room for their header, and it is what the
  * disk is given. So a payload is copied once and a commit allocates nothing. Never touch it while a write is under way.
  */
-import { ByteWriter } from "../../../base/bytes.js";
-import { crc32 } from "../../../base/native.js";
-import { writeRecord } from "../../../paxos/codec/record-codec.js";
-import { compareBallots } from "../../../paxos/terms/ballot.js";
-import type { WalRecord } from "../../../paxos/terms/record.js";
-import { COMMIT_BUFFER_KEPT } from "../limits.js";
-import { BATCH_HEADER_BYTES, type BatchHeader, encodeBatchHeader } from "./batch-header.js";
-import { alignUp } from "./block.js";
-import type { ValuePlace } from "./live-segment.js";
-import { type BatchSummary, emptySummary, summarize } from "./live-tail.js";
+import { ByteWriter } from "../../../base/bytes.ts";
+import { crc32 } from "../../../base/native.ts";
+import { writeRecord } from "../../../paxos/codec/record-codec.ts";
+import { compareBallots } from "../../../paxos/terms/ballot.ts";
+import type { WalRecord } from "../../../paxos/terms/record.ts";
+import { COMMIT_BUFFER_KEPT } from "../limits.ts";
+import { BATCH_HEADER_BYTES, type BatchHeader, encodeBatchHeader } from "./batch-header.ts";
+import { alignUp } from "./block.ts";
+import type { ValuePlace } from "./live-segment.ts";
+import { type BatchSummary, emptySummary, summarize } from "./live-tail.ts";
 
 const INITIAL_BYTES = 64 * 1024;
 

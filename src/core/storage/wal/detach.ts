@@ -2,11 +2,11 @@
  * Takes the log out of the reach of a former holder that may still live. That one starts no further write once it has lost the lock, but
  * one may be on its way, and arrive at any time. It goes to a file that is open there: the newest segment, or a spare. So those are replaced.
  */
-import type { FileSystem } from "../../ports/file.js";
-import { pathIn, removeIfThere, SEGMENT_TEMP, writeAt } from "../directory/layout.js";
-import { PREFILL_URGENT_BYTES } from "../limits.js";
-import { isNoSpace } from "../storage-failure.js";
-import type { RecoveredLog, SegmentEnd } from "./recovery.js";
+import type { FileSystem } from "../../ports/file.ts";
+import { pathIn, removeIfThere, SEGMENT_TEMP, writeAt } from "../directory/layout.ts";
+import { PREFILL_URGENT_BYTES } from "../limits.ts";
+import { isNoSpace } from "../storage-failure.ts";
+import type { RecoveredLog, SegmentEnd } from "./recovery.ts";
 
 /** Removes the spares, and puts a copy in the place of the newest segment unless the disk is too full for that. */
 export async function detach(fileSystem: FileSystem, directory: string, log: RecoveredLog): Promise<RecoveredLog> {

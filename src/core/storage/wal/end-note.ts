@@ -2,16 +2,16 @@
  * The note of how far the log is synced, in a file of its own (STORAGE §2). The log alone cannot tell a lost end from a torn write.
  * The note may lag, be torn or be missing. It must never claim a batch before that is on disk, and no commit may wait for it.
  */
-import { ByteReader, ByteWriter } from "../../../base/bytes.js";
-import { crc32c } from "../../../base/crc32c.js";
-import { codeOf, isUnreadable } from "../../../base/errors.js";
-import { readDiskId, writeDiskId } from "../../../paxos/codec/message-fields.js";
-import type { Durable } from "../../../paxos/terms/record.js";
-import type { File, FileSystem } from "../../ports/file.js";
-import { END_NOTE_FILE, pathIn, writeAt } from "../directory/layout.js";
-import { BLOCK_BYTES } from "../limits.js";
-import { corrupt, failureOf, isNoSpace, type StorageFailure } from "../storage-failure.js";
-import type { RecoveredLog } from "./recovery.js";
+import { ByteReader, ByteWriter } from "../../../base/bytes.ts";
+import { crc32c } from "../../../base/crc32c.ts";
+import { codeOf, isUnreadable } from "../../../base/errors.ts";
+import { readDiskId, writeDiskId } from "../../../paxos/codec/message-fields.ts";
+import type { Durable } from "../../../paxos/terms/record.ts";
+import type { File, FileSystem } from "../../ports/file.ts";
+import { END_NOTE_FILE, pathIn, writeAt } from "../directory/layout.ts";
+import { BLOCK_BYTES } from "../limits.ts";
+import { corrupt, failureOf, isNoSpace, type StorageFailure } from "../storage-failure.ts";
+import type { RecoveredLog } from "./recovery.ts";
 
 /** The start that has written the log last, its newest segment, and the last batch on disk. A seal does not count: it holds nothing. */
 export type SyncedEnd = Pick<Durable, "diskId" | "boot" | "start"> & {

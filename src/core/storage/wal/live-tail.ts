@@ -1,7 +1,7 @@
 /** The entries that a log still needs, as records: a start may copy them into a new segment, so that the old ones can go. */
-import { BALLOT_ZERO, type Ballot, compareBallots } from "../../../paxos/terms/ballot.js";
-import { SLOT_ZERO, type Slot } from "../../../paxos/terms/ids.js";
-import { type Durable, payloadBytes, type WalRecord } from "../../../paxos/terms/record.js";
+import { BALLOT_ZERO, type Ballot, compareBallots } from "../../../paxos/terms/ballot.ts";
+import { SLOT_ZERO, type Slot } from "../../../paxos/terms/ids.ts";
+import { type Durable, payloadBytes, type WalRecord } from "../../../paxos/terms/record.ts";
 
 /** Every accepted and learned entry of `durable`, in the order of the slots. */
 export function liveTail(durable: Durable): readonly WalRecord[] {

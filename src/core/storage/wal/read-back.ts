@@ -2,16 +2,16 @@
  * Reads the values of slots back from a running log, for a peer that catches up.
  * It must never return a value whose digest differs from the one asked for: a slot may have held others, and its file may be reused.
  */
-import { ByteReader, MalformedBytes } from "../../../base/bytes.js";
-import { codeOf } from "../../../base/errors.js";
-import type { Hash64 } from "../../../base/hash64.js";
-import { readRecord } from "../../../paxos/codec/record-codec.js";
-import type { Batch } from "../../../paxos/terms/batch.js";
-import type { FileSystem } from "../../ports/file.js";
-import { corrupt, failureOf } from "../storage-failure.js";
-import { BATCH_HEADER_BYTES } from "./batch-header.js";
-import type { LiveSegment, ValuePlace } from "./live-segment.js";
-import { WindowReader } from "./segment-scan.js";
+import { ByteReader, MalformedBytes } from "../../../base/bytes.ts";
+import { codeOf } from "../../../base/errors.ts";
+import type { Hash64 } from "../../../base/hash64.ts";
+import { readRecord } from "../../../paxos/codec/record-codec.ts";
+import type { Batch } from "../../../paxos/terms/batch.ts";
+import type { FileSystem } from "../../ports/file.ts";
+import { corrupt, failureOf } from "../storage-failure.ts";
+import { BATCH_HEADER_BYTES } from "./batch-header.ts";
+import type { LiveSegment, ValuePlace } from "./live-segment.ts";
+import { WindowReader } from "./segment-scan.ts";
 
 /** The values that are looked for: one digest for each slot from `from` on. */
 export type Wanted = { readonly from: number; readonly digests: readonly Hash64[] };

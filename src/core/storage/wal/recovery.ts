@@ -3,20 +3,20 @@
  * It reads and decides; it never writes.
  * Anything that cannot be explained by a crash is a StorageFailure: acknowledged data is never cut off.
  */
-import { ByteReader, MalformedBytes } from "../../../base/bytes.js";
-import { readRecord } from "../../../paxos/codec/record-codec.js";
-import { compareBallots, equalBallots } from "../../../paxos/terms/ballot.js";
-import { slot } from "../../../paxos/terms/ids.js";
-import { applyRecord, copyDurable, type Durable, leaveOnDisk, type WalRecord } from "../../../paxos/terms/record.js";
-import type { File, FileSystem } from "../../ports/file.js";
-import type { LogFollower } from "../../ports/log-follower.js";
-import { newerFormat, openListed, pathIn, segmentName, snapshotName } from "../directory/layout.js";
-import { LAYOUT_VERSION, SEGMENT_HEADER_MAX } from "../limits.js";
-import { chunksOf } from "../snapshots/snapshot-file.js";
-import { corrupt, failureOf } from "../storage-failure.js";
-import { type LiveSegment, notePlace, type SegmentFile } from "./live-segment.js";
-import { decodeSegmentHeader, type SegmentHeader } from "./segment-header.js";
-import { greatestGeneration, type ScannedBatch, type SegmentScan, scanSegment } from "./segment-scan.js";
+import { ByteReader, MalformedBytes } from "../../../base/bytes.ts";
+import { readRecord } from "../../../paxos/codec/record-codec.ts";
+import { compareBallots, equalBallots } from "../../../paxos/terms/ballot.ts";
+import { slot } from "../../../paxos/terms/ids.ts";
+import { applyRecord, copyDurable, type Durable, leaveOnDisk, type WalRecord } from "../../../paxos/terms/record.ts";
+import type { File, FileSystem } from "../../ports/file.ts";
+import type { LogFollower } from "../../ports/log-follower.ts";
+import { newerFormat, openListed, pathIn, segmentName, snapshotName } from "../directory/layout.ts";
+import { LAYOUT_VERSION, SEGMENT_HEADER_MAX } from "../limits.ts";
+import { chunksOf } from "../snapshots/snapshot-file.ts";
+import { corrupt, failureOf } from "../storage-failure.ts";
+import { type LiveSegment, notePlace, type SegmentFile } from "./live-segment.ts";
+import { decodeSegmentHeader, type SegmentHeader } from "./segment-header.ts";
+import { greatestGeneration, type ScannedBatch, type SegmentScan, scanSegment } from "./segment-scan.ts";
 
 export type RecoveredLog = {
   readonly durable: Durable;

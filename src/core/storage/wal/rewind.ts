@@ -2,13 +2,13 @@
  * Rewinds a segment that starts have filled without storing a value: it is replaced by one that says the same in a single batch.
  * The log cannot drop it, because its generations have no gaps, so restarts on a full disk would otherwise use up the last segment.
  */
-import type { Durable, WalRecord } from "../../../paxos/terms/record.js";
-import type { FileSystem } from "../../ports/file.js";
-import { pathIn, SEGMENT_TEMP, writeAt } from "../directory/layout.js";
-import type { SpaceKeeper } from "../directory/space.js";
-import { CommitBuffer } from "./commit-buffer.js";
-import type { RecoveredLog } from "./recovery.js";
-import { encodeSegmentHeader } from "./segment-header.js";
+import type { Durable, WalRecord } from "../../../paxos/terms/record.ts";
+import type { FileSystem } from "../../ports/file.ts";
+import { pathIn, SEGMENT_TEMP, writeAt } from "../directory/layout.ts";
+import type { SpaceKeeper } from "../directory/space.ts";
+import { CommitBuffer } from "./commit-buffer.ts";
+import type { RecoveredLog } from "./recovery.ts";
+import { encodeSegmentHeader } from "./segment-header.ts";
 
 /** `salt`: that of the new segment. The old one's blocks may come back in another file, and must not pass for ours. */
 export type RewindOptions = {

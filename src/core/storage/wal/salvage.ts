@@ -4,17 +4,17 @@
  * A lost batch may have replaced a value that was accepted before it. So an accepted value counts as decided only if a record says so
  * in the same unbroken run of batches.
  */
-import { ZERO_HASH } from "../../../base/hash64.js";
-import { diskId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../../../paxos/terms/ids.js";
-import { applyRecord, copyDurable, type Durable, emptyDurable, type WalRecord } from "../../../paxos/terms/record.js";
-import type { File, FileSystem } from "../../ports/file.js";
-import { newerFormat, openListed, pathIn, segmentName } from "../directory/layout.js";
-import { BLOCK_BYTES, LAYOUT_VERSION, SEGMENT_HEADER_MAX } from "../limits.js";
-import { StorageFailure, unlessDamaged } from "../storage-failure.js";
-import { BATCH_HEADER_BYTES, decodeBatchHeader } from "./batch-header.js";
-import { decodeRecords } from "./recovery.js";
-import { decodeSegmentHeader } from "./segment-header.js";
-import { readAround, type ScannedBatch, type SegmentMark, soundBatches } from "./segment-scan.js";
+import { ZERO_HASH } from "../../../base/hash64.ts";
+import { diskId, SLOT_ZERO, type Slot, slotAfter, UNASSIGNED } from "../../../paxos/terms/ids.ts";
+import { applyRecord, copyDurable, type Durable, emptyDurable, type WalRecord } from "../../../paxos/terms/record.ts";
+import type { File, FileSystem } from "../../ports/file.ts";
+import { newerFormat, openListed, pathIn, segmentName } from "../directory/layout.ts";
+import { BLOCK_BYTES, LAYOUT_VERSION, SEGMENT_HEADER_MAX } from "../limits.ts";
+import { StorageFailure, unlessDamaged } from "../storage-failure.ts";
+import { BATCH_HEADER_BYTES, decodeBatchHeader } from "./batch-header.ts";
+import { decodeRecords } from "./recovery.ts";
+import { decodeSegmentHeader } from "./segment-header.ts";
+import { readAround, type ScannedBatch, type SegmentMark, soundBatches } from "./segment-scan.ts";
 
 export type SalvagedLog = {
   /** `learned` has the values that are known to be decided, with gaps, and `accepted` the others. The hint ends before the first gap. */

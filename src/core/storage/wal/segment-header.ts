@@ -3,9 +3,9 @@
  * (PROTOCOL §6). It also says where the previous segment ended, so that a tail cut off by one recovery does not look like damage to the
  * next. The layout is in docs/internals/storage.md; magic, version, length and checksum keep their positions in every later format.
  */
-import { assert } from "../../../base/assert.js";
-import { ByteReader, ByteWriter, MalformedBytes } from "../../../base/bytes.js";
-import { crc32c } from "../../../base/crc32c.js";
+import { assert } from "../../../base/assert.ts";
+import { ByteReader, ByteWriter, MalformedBytes } from "../../../base/bytes.ts";
+import { crc32c } from "../../../base/crc32c.ts";
 import {
   readClusterId,
   readDiskId,
@@ -14,14 +14,14 @@ import {
   writeDiskId,
   writeHash,
   writeSnapshotMeta,
-} from "../../../paxos/codec/message-fields.js";
-import { readCause, writeCause } from "../../../paxos/codec/record-codec.js";
-import { ballot } from "../../../paxos/terms/ballot.js";
-import { readConfiguration, writeConfiguration } from "../../../paxos/terms/configuration.js";
-import { replicaId, SLOT_ZERO, slot } from "../../../paxos/terms/ids.js";
-import { type Durable, emptyDurable } from "../../../paxos/terms/record.js";
-import { FORMAT_VERSION, LAYOUT_VERSION, SEGMENT_HEADER_MAX } from "../limits.js";
-import { alignUp, viewOf } from "./block.js";
+} from "../../../paxos/codec/message-fields.ts";
+import { readCause, writeCause } from "../../../paxos/codec/record-codec.ts";
+import { ballot } from "../../../paxos/terms/ballot.ts";
+import { readConfiguration, writeConfiguration } from "../../../paxos/terms/configuration.ts";
+import { replicaId, SLOT_ZERO, slot } from "../../../paxos/terms/ids.ts";
+import { type Durable, emptyDurable } from "../../../paxos/terms/record.ts";
+import { FORMAT_VERSION, LAYOUT_VERSION, SEGMENT_HEADER_MAX } from "../limits.ts";
+import { alignUp, viewOf } from "./block.ts";
 
 const MAGIC = Uint8Array.from([0x53, 0x59, 0x4e, 0x4f, 0x44, 0x57, 0x41, 0x4c]); // "SYNODWAL"
 const LENGTH_AT = 12;

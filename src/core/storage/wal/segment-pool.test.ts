@@ -1,12 +1,12 @@
 /** How many trips to the disk a new segment takes. On a busy server each of them waits for a turn of the event loop. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { drain } from "../../../../sim/testing/drain.js";
-import { TestClock } from "../../../../sim/testing/test-clock.js";
-import { TestDisk } from "../../../../sim/testing/test-disk.js";
-import { SpaceKeeper } from "../directory/space.js";
-import { PREFILL_SLICE_BYTES, SEGMENT_BYTES_DEFAULT } from "../limits.js";
-import { SegmentPool } from "./segment-pool.js";
+import { drain } from "../../../../sim/testing/drain.ts";
+import { TestClock } from "../../../../sim/testing/test-clock.ts";
+import { TestDisk } from "../../../../sim/testing/test-disk.ts";
+import { SpaceKeeper } from "../directory/space.ts";
+import { PREFILL_SLICE_BYTES, SEGMENT_BYTES_DEFAULT } from "../limits.ts";
+import { SegmentPool } from "./segment-pool.ts";
 
 for (const isPrefilling of [true, false]) {
   test(`a commit waits for few writes of zeros if the segment ${isPrefilling ? "is being filled" : "was not begun"}`, async (t) => {

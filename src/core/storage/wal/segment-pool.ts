@@ -2,13 +2,13 @@
  * The files of the log that are not in use: recycled ones, and one filled with zeros ahead of need, so that a commit writes into blocks
  * that exist. Must never hand out or remove a file that the log still needs: the log releases the others.
  */
-import type { Clock } from "../../ports/clock.js";
-import type { File, FileSystem } from "../../ports/file.js";
-import { pathIn, segmentName } from "../directory/layout.js";
-import type { Pause, SpaceKeeper } from "../directory/space.js";
-import { PREFILL_PAUSE_MS, PREFILL_SLICE_BYTES, PREFILL_URGENT_BYTES, SPARE_SEGMENTS_LOW, SPARE_SEGMENTS_MAX } from "../limits.js";
-import { failureOf, REMEDY_FULL, StorageFailure } from "../storage-failure.js";
-import type { SegmentFile } from "./live-segment.js";
+import type { Clock } from "../../ports/clock.ts";
+import type { File, FileSystem } from "../../ports/file.ts";
+import { pathIn, segmentName } from "../directory/layout.ts";
+import type { Pause, SpaceKeeper } from "../directory/space.ts";
+import { PREFILL_PAUSE_MS, PREFILL_SLICE_BYTES, PREFILL_URGENT_BYTES, SPARE_SEGMENTS_LOW, SPARE_SEGMENTS_MAX } from "../limits.ts";
+import { failureOf, REMEDY_FULL, StorageFailure } from "../storage-failure.ts";
+import type { SegmentFile } from "./live-segment.ts";
 
 export type SegmentPoolOptions = {
   readonly fileSystem: FileSystem;

@@ -4,15 +4,15 @@
  * Must never change the file, and only `soundBatches` may return a batch that follows a bad one.
  */
 
-import { concatBytes } from "../../../base/bytes.js";
-import { crc32c } from "../../../base/crc32c.js";
-import { isUnreadable } from "../../../base/errors.js";
-import { crc32 } from "../../../base/native.js";
-import type { File } from "../../ports/file.js";
-import { BLOCK_BYTES, COMMIT_BYTES_MAX, READ_WINDOW_BYTES } from "../limits.js";
-import { BATCH_HEADER_BYTES, type BatchHeader, decodeBatchHeader } from "./batch-header.js";
-import { alignUp } from "./block.js";
-import type { SegmentHeader } from "./segment-header.js";
+import { concatBytes } from "../../../base/bytes.ts";
+import { crc32c } from "../../../base/crc32c.ts";
+import { isUnreadable } from "../../../base/errors.ts";
+import { crc32 } from "../../../base/native.ts";
+import type { File } from "../../ports/file.ts";
+import { BLOCK_BYTES, COMMIT_BYTES_MAX, READ_WINDOW_BYTES } from "../limits.ts";
+import { BATCH_HEADER_BYTES, type BatchHeader, decodeBatchHeader } from "./batch-header.ts";
+import { alignUp } from "./block.ts";
+import type { SegmentHeader } from "./segment-header.ts";
 
 /** Bodies of earlier formats have a CRC-32C. */
 const CRC32_VERSION = 3;

@@ -3,28 +3,28 @@
  * A segment whose slots are all trimmed is reused.
  * Must never write a batch before the previous one is on disk, never report a commit early, and never do anything after a failure.
  */
-import { assert, present } from "../../../base/assert.js";
-import type { Hash64 } from "../../../base/hash64.js";
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import type { Batch } from "../../../paxos/terms/batch.js";
-import { type Slot, slot } from "../../../paxos/terms/ids.js";
-import type { SnapshotMeta } from "../../../paxos/terms/message.js";
-import { applyRecord, type Durable, evict, type WalRecord } from "../../../paxos/terms/record.js";
-import type { Clock, TimerHandle } from "../../ports/clock.js";
-import type { File, FileSystem } from "../../ports/file.js";
-import type { Random } from "../../ports/random.js";
-import type { Wal } from "../../ports/wal.js";
-import { writeAt } from "../directory/layout.js";
-import { BLOCK_BYTES, COMMIT_BYTES_MAX, SEAL_BUSY_MS, SEAL_IDLE_MS, SEAL_WAIT_MS_MAX } from "../limits.js";
-import { failureOf, StorageFailure } from "../storage-failure.js";
-import { alignUp, viewOf } from "./block.js";
-import { CommitBuffer } from "./commit-buffer.js";
-import type { SyncedEnd } from "./end-note.js";
-import { type LiveSegment, notePlace, type SegmentFile } from "./live-segment.js";
-import { readBack } from "./read-back.js";
-import type { RecoveredLog, SegmentEnd } from "./recovery.js";
-import { encodeSegmentHeader } from "./segment-header.js";
-import type { SegmentPool } from "./segment-pool.js";
+import { assert, present } from "../../../base/assert.ts";
+import type { Hash64 } from "../../../base/hash64.ts";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import type { Batch } from "../../../paxos/terms/batch.ts";
+import { type Slot, slot } from "../../../paxos/terms/ids.ts";
+import type { SnapshotMeta } from "../../../paxos/terms/message.ts";
+import { applyRecord, type Durable, evict, type WalRecord } from "../../../paxos/terms/record.ts";
+import type { Clock, TimerHandle } from "../../ports/clock.ts";
+import type { File, FileSystem } from "../../ports/file.ts";
+import type { Random } from "../../ports/random.ts";
+import type { Wal } from "../../ports/wal.ts";
+import { writeAt } from "../directory/layout.ts";
+import { BLOCK_BYTES, COMMIT_BYTES_MAX, SEAL_BUSY_MS, SEAL_IDLE_MS, SEAL_WAIT_MS_MAX } from "../limits.ts";
+import { failureOf, StorageFailure } from "../storage-failure.ts";
+import { alignUp, viewOf } from "./block.ts";
+import { CommitBuffer } from "./commit-buffer.ts";
+import type { SyncedEnd } from "./end-note.ts";
+import { type LiveSegment, notePlace, type SegmentFile } from "./live-segment.ts";
+import { readBack } from "./read-back.ts";
+import type { RecoveredLog, SegmentEnd } from "./recovery.ts";
+import { encodeSegmentHeader } from "./segment-header.ts";
+import type { SegmentPool } from "./segment-pool.ts";
 
 /** Behind every batch there is room for a seal and for the mark that the log goes on elsewhere. */
 const RESERVED_BYTES = 2 * BLOCK_BYTES;

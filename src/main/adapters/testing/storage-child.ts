@@ -3,13 +3,13 @@
  * and commits accepts as fast as it can, telling each acknowledged slot, until it is killed. Arguments: directory, "hold" or "write".
  */
 
-import { openStorage, type Storage } from "../../../core/storage/storage.js";
-import { ballot } from "../../../paxos/terms/ballot.js";
-import { commandsBatch } from "../../../paxos/terms/batch.js";
-import { slot } from "../../../paxos/terms/ids.js";
-import { NodeClock } from "../node-clock.js";
-import { NodeFileSystem } from "../node-file-system.js";
-import { NodeRandom } from "../node-random.js";
+import { openStorage, type Storage } from "../../../core/storage/storage.ts";
+import { ballot } from "../../../paxos/terms/ballot.ts";
+import { commandsBatch } from "../../../paxos/terms/batch.ts";
+import { slot } from "../../../paxos/terms/ids.ts";
+import { NodeClock } from "../node-clock.ts";
+import { NodeFileSystem } from "../node-file-system.ts";
+import { NodeRandom } from "../node-random.ts";
 
 const [directory = "", mode = "hold"] = process.argv.slice(2);
 

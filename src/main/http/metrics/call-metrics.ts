@@ -3,13 +3,13 @@
  * 3.7 also counts an error and the end of a client's stream.
  */
 import type { DescMethod } from "@bufbuild/protobuf";
-import { Watch } from "../../../api/gen/etcd/rpc_pb.js";
-import { FILES } from "../../../api/rpc/catalog.js";
-import { CallTimes, HANDLING_BOUNDS_US, MethodCounts } from "../../../grpc/terms/call-counts.js";
-import { pathOf } from "../../../grpc/terms/path.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import type { Facts } from "./facts.js";
-import { counter, type Family, gauge, histogram } from "./family.js";
+import { Watch } from "../../../api/gen/etcd/rpc_pb.ts";
+import { FILES } from "../../../api/rpc/catalog.ts";
+import { CallTimes, HANDLING_BOUNDS_US, MethodCounts } from "../../../grpc/terms/call-counts.ts";
+import { pathOf } from "../../../grpc/terms/path.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import type { Facts } from "./facts.ts";
+import { counter, type Family, gauge, histogram } from "./family.ts";
 
 /** The names that etcd's interceptor uses. */
 const CODE_NAMES = Object.entries(GRPC_STATUS).map(([name, code]) =>

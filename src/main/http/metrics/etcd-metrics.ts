@@ -3,14 +3,14 @@
  * docs/reference/metrics.md.
  */
 
-import { memberIdOf } from "../../../api/etcd/header.js";
-import { alarmsOf, ETCD_VERSION } from "../../../api/etcd/maintenance/maintenance-service.js";
-import { AlarmType } from "../../../api/gen/etcd/rpc_pb.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { callMetrics } from "./call-metrics.js";
-import type { Facts, PeerTraffic } from "./facts.js";
-import { counter, type Family, gauge, histogram, type Labels, type Sample } from "./family.js";
-import { requestMetrics } from "./request-metrics.js";
+import { memberIdOf } from "../../../api/etcd/header.ts";
+import { alarmsOf, ETCD_VERSION } from "../../../api/etcd/maintenance/maintenance-service.ts";
+import { AlarmType } from "../../../api/gen/etcd/rpc_pb.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import { callMetrics } from "./call-metrics.ts";
+import type { Facts, PeerTraffic } from "./facts.ts";
+import { counter, type Family, gauge, histogram, type Labels, type Sample } from "./family.ts";
+import { requestMetrics } from "./request-metrics.ts";
 
 /** etcd's feature gates, by their stage. Synod has no gates, and shows these as enabled where it does what they turn on. */
 const FEATURES = {

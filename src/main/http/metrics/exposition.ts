@@ -1,12 +1,12 @@
 /** All metrics in the text format of Prometheus, version 0.0.4. It must never count anything: the values come with the facts. */
 
-import { MICROS_A_SECOND } from "../../../base/time.js";
-import { FIRST_BUCKET_US } from "../../../core/server/meters/durations.js";
-import { etcdMetrics } from "./etcd-metrics.js";
-import type { Facts } from "./facts.js";
-import type { Family, Labels, Sample } from "./family.js";
-import { ownMetrics } from "./own-metrics.js";
-import { processMetrics } from "./process-metrics.js";
+import { MICROS_A_SECOND } from "../../../base/time.ts";
+import { FIRST_BUCKET_US } from "../../../core/server/meters/durations.ts";
+import { etcdMetrics } from "./etcd-metrics.ts";
+import type { Facts } from "./facts.ts";
+import type { Family, Labels, Sample } from "./family.ts";
+import { ownMetrics } from "./own-metrics.ts";
+import { processMetrics } from "./process-metrics.ts";
 
 const NEEDS_ESCAPE = /["\\\n]/;
 

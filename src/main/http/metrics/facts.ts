@@ -1,8 +1,8 @@
 /** The inputs of the metrics: the server's status and counts, and those of its two ports. Types only. */
 
-import type { StatusResponse } from "../../../api/gen/admin_pb.js";
-import type { ServerCounts, ServerStatus } from "../../../core/server/status.js";
-import type { CallCounts } from "../../../grpc/terms/call-counts.js";
+import type { StatusResponse } from "../../../api/gen/admin_pb.ts";
+import type { ServerCounts, ServerStatus } from "../../../core/server/status.ts";
+import type { CallCounts } from "../../../grpc/terms/call-counts.ts";
 
 export type PeerTraffic = {
   readonly sentBytes: number;

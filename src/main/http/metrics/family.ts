@@ -1,5 +1,5 @@
 /** A metric with its values as they are when somebody asks: nothing is counted here. Types, and short ways to make one. */
-import type { Durations } from "../../../core/server/meters/durations.js";
+import type { Durations } from "../../../core/server/meters/durations.ts";
 
 export type Labels = Readonly<Record<string, string>>;
 /** `boundsUs` has the upper bound of each bucket, if they are not those of `Durations`. */

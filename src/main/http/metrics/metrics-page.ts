@@ -1,10 +1,10 @@
 /** GET /metrics, for Prometheus. The values are read at that moment: between two such requests nothing is done for them. */
-import { Maintenance } from "../../../api/gen/etcd/rpc_pb.js";
-import { OK } from "../answers.js";
-import type { Page } from "../pages.js";
-import type { HttpRequest } from "../request.js";
-import { exposition } from "./exposition.js";
-import type { Facts } from "./facts.js";
+import { Maintenance } from "../../../api/gen/etcd/rpc_pb.ts";
+import { OK } from "../answers.ts";
+import type { Page } from "../pages.ts";
+import type { HttpRequest } from "../request.ts";
+import { exposition } from "./exposition.ts";
+import type { Facts } from "./facts.ts";
 
 const CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 

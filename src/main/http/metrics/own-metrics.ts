@@ -1,9 +1,9 @@
 /** Synod's own metrics. Each name says its unit, and the help what it means for people who are paged by it. */
 
-import { MILLIS_A_SECOND } from "../../../base/time.js";
-import type { Facts } from "./facts.js";
-import { counter, type Family, gauge, histogram } from "./family.js";
-import { verdictMetrics } from "./verdict-metrics.js";
+import { MILLIS_A_SECOND } from "../../../base/time.ts";
+import type { Facts } from "./facts.ts";
+import { counter, type Family, gauge, histogram } from "./family.ts";
+import { verdictMetrics } from "./verdict-metrics.ts";
 
 export function ownMetrics(facts: Facts): readonly Family[] {
   return [...verdictMetrics(facts.probed), ...requests(facts), ...agreement(facts), ...store(facts), ...peers(facts)];

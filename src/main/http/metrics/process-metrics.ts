@@ -1,7 +1,7 @@
 /** The metrics of a process that every program on Prometheus has. */
 import { readdirSync, readFileSync } from "node:fs";
-import { MICROS_A_SECOND, MILLIS_A_SECOND } from "../../../base/time.js";
-import { counter, type Family, gauge } from "./family.js";
+import { MICROS_A_SECOND, MILLIS_A_SECOND } from "../../../base/time.ts";
+import { counter, type Family, gauge } from "./family.ts";
 
 /** The kernel's own number for no limit, which etcd reports too. */
 const UNLIMITED = 2 ** 64;

@@ -1,10 +1,10 @@
 /** The times of requests by their type, as etcd has them from 3.6 on. They are those of the calls, so they need timed calls. */
 import type { DescMethod } from "@bufbuild/protobuf";
-import { Auth, KV, Lease, Maintenance } from "../../../api/gen/etcd/rpc_pb.js";
-import { CallTimes, RANGE_BOUNDS_US, REQUEST_BOUNDS_US } from "../../../grpc/terms/call-counts.js";
-import { pathOf } from "../../../grpc/terms/path.js";
-import type { Facts } from "./facts.js";
-import { type Family, histogram, type Labels, type Sample } from "./family.js";
+import { Auth, KV, Lease, Maintenance } from "../../../api/gen/etcd/rpc_pb.ts";
+import { CallTimes, RANGE_BOUNDS_US, REQUEST_BOUNDS_US } from "../../../grpc/terms/call-counts.ts";
+import { pathOf } from "../../../grpc/terms/path.ts";
+import type { Facts } from "./facts.ts";
+import { type Family, histogram, type Labels, type Sample } from "./family.ts";
 
 const { range, put, deleteRange, txn, compact } = KV.method;
 /** The calls that etcd times, each with its label `type`. */

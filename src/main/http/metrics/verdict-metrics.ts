@@ -1,8 +1,8 @@
 /** The verdict of `synod status`, as this server sees it. The shipped alerts read these, and judge nothing again. */
 
-import type { StatusResponse } from "../../../api/gen/admin_pb.js";
-import { ownVerdict } from "../../../api/operator/own-verdict.js";
-import { type Family, gauge } from "./family.js";
+import type { StatusResponse } from "../../../api/gen/admin_pb.ts";
+import { ownVerdict } from "../../../api/operator/own-verdict.ts";
+import { type Family, gauge } from "./family.ts";
 
 const URGENCIES = { none: 0, later: 1, now: 2 } as const;
 

@@ -1,7 +1,7 @@
 /** The settings that name certificates: which belong together, and what they say of plain text. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { refusal, resolve, THREE } from "./testing/resolve.js";
+import { refusal, resolve, THREE } from "./testing/resolve.ts";
 
 test("the files of a port belong together; with one for clients, plain text is refused unless allowed", () => {
   const own = "cert:'c' key:'/k'";

@@ -3,13 +3,13 @@ import assert from "node:assert/strict";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { temporaryFolder } from "../../../base/testing/temporary-folder.js";
-import { homeDirectory } from "../../../terminal/input/path.js";
-import { showSettings } from "../server-config.js";
-import { SETTINGS } from "../settings.js";
-import { readSources } from "./read-sources.js";
-import { refusal, resolve, THREE, temporaryFile } from "./testing/resolve.js";
-import { YAML_READERS } from "./yaml.js";
+import { temporaryFolder } from "../../../base/testing/temporary-folder.ts";
+import { homeDirectory } from "../../../terminal/input/path.ts";
+import { showSettings } from "../server-config.ts";
+import { SETTINGS } from "../settings.ts";
+import { readSources } from "./read-sources.ts";
+import { refusal, resolve, THREE, temporaryFile } from "./testing/resolve.ts";
+import { YAML_READERS } from "./yaml.ts";
 
 const PATHS = SETTINGS.filter(({ kind }) => kind === "path").map(({ name }) => name);
 

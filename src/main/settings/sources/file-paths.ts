@@ -1,10 +1,10 @@
 /** Relative paths in Synod's file of settings begin at that file, so that a server finds its data from any working directory. */
 import { existsSync, realpathSync } from "node:fs";
 import { dirname, normalize, resolve } from "node:path";
-import { isRereadable } from "../../../terminal/input/rereadable.js";
-import { hasData } from "../has-data.js";
-import { type RawSettings, type RawValue, SettingError, spelled, throwAll } from "../raw-settings.js";
-import { settingNamed } from "../settings.js";
+import { isRereadable } from "../../../terminal/input/rereadable.ts";
+import { hasData } from "../has-data.ts";
+import { type RawSettings, type RawValue, SettingError, spelled, throwAll } from "../raw-settings.ts";
+import { settingNamed } from "../settings.ts";
 
 /** Matches where the folder goes into a relative path. `~` is the home directory. */
 const BEFORE_PATH = /^(?!\/|~\/|~$|$)/;

@@ -4,11 +4,11 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, beforeEach, test } from "node:test";
-import { operatorSecret } from "../operator-secret.js";
-import { resolveServerConfig } from "../server-config.js";
-import { readSources } from "./read-sources.js";
-import { type Input, refusal, THREE } from "./testing/resolve.js";
-import { YAML_READERS } from "./yaml.js";
+import { operatorSecret } from "../operator-secret.ts";
+import { resolveServerConfig } from "../server-config.ts";
+import { readSources } from "./read-sources.ts";
+import { type Input, refusal, THREE } from "./testing/resolve.ts";
+import { YAML_READERS } from "./yaml.ts";
 
 const root = realpathSync(mkdtempSync(join(tmpdir(), "synod-files-")));
 const home = join(root, "home");

@@ -1,9 +1,9 @@
 /** Reads the files that hold settings. */
 
-import { InputTooLarge } from "../../../base/limited-input.js";
-import { badArgument, CliError, EXIT, reasonOf } from "../../../terminal/errors.js";
-import { decodeText } from "../../../terminal/input/decode.js";
-import { readInput } from "../../../terminal/input/file.js";
+import { InputTooLarge } from "../../../base/limited-input.ts";
+import { badArgument, CliError, EXIT, reasonOf } from "../../../terminal/errors.ts";
+import { decodeText } from "../../../terminal/input/decode.ts";
+import { readInput } from "../../../terminal/input/file.ts";
 
 /** The text of the file that the flag or variable `where` names. Throws `CliError`. */
 export function readConfigFile(path: string, where: string): string {

@@ -1,11 +1,11 @@
 /** A name that is or resembles a setting is obeyed or refused, in every source. The names of other programs pass. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SETTINGS, variableOf } from "../settings.js";
-import { ETCD_FLAGS } from "./etcd/flags.js";
-import { variableOf as etcdVariableOf } from "./etcd/given.js";
-import { readSources } from "./read-sources.js";
-import { type Input, refusal, resolve, THREE, temporaryFile } from "./testing/resolve.js";
+import { SETTINGS, variableOf } from "../settings.ts";
+import { ETCD_FLAGS } from "./etcd/flags.ts";
+import { variableOf as etcdVariableOf } from "./etcd/given.ts";
+import { readSources } from "./read-sources.ts";
+import { type Input, refusal, resolve, THREE, temporaryFile } from "./testing/resolve.ts";
 
 /** A start with Synod's addresses, and one with etcd's flags. */
 const STARTS: readonly Input[] = [{ text: THREE }, { flags: { name: "a" } }];

@@ -2,7 +2,7 @@
  * The rule for all sources: a name that is or resembles a setting is obeyed or refused. Flags and Synod's own formats refuse every unknown
  * name. Variables and etcd's file also hold the names of other programs, so they ask here.
  */
-import { nearest } from "../../../base/suggest.js";
+import { nearest } from "../../../base/suggest.ts";
 
 /** Stricter than for a suggestion, because a wrong guess stops a start: CONNECTION_TIMEOUT is no misspelt ELECTION_TIMEOUT. */
 const LETTERS_PER_TYPO = 8;

@@ -1,10 +1,10 @@
 /** Checks that the files which a server reads at its start exist, for commands that promise a start. */
 import { statSync } from "node:fs";
-import type { ServerConfig } from "../../../core/server/terms/config.js";
-import { badArgument, reasonOf } from "../../../terminal/errors.js";
-import { isInUse } from "../../../terminal/input/path.js";
-import { refuseEmptyPassword } from "../closing.js";
-import type { ResolvedConfig } from "../server-config.js";
+import type { ServerConfig } from "../../../core/server/terms/config.ts";
+import { badArgument, reasonOf } from "../../../terminal/errors.ts";
+import { isInUse } from "../../../terminal/input/path.ts";
+import { refuseEmptyPassword } from "../closing.ts";
+import type { ResolvedConfig } from "../server-config.ts";
 
 /** Throws `CliError` or `SettingError`. A file that this user cannot look at passes, because the server may run as another. */
 export function checkFilesExist({ config, shown }: ResolvedConfig): void {

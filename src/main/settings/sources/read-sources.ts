@@ -1,21 +1,21 @@
 /** Gathers the layers of a server's configuration from the process: flags, argument, environment, file. It must never judge a value. */
 
-import { present } from "../../../base/assert.js";
-import { type Environment, type Flags, textFlag, variable } from "../../../terminal/flags.js";
-import { readPath } from "../../../terminal/input/path.js";
-import { strayAt } from "../../../terminal/output/text.js";
-import { checkLayers, emptyError } from "../closing.js";
-import { openFilesMax } from "../open-files.js";
-import { merge, type RawSettings, type RawValue } from "../raw-settings.js";
-import { SECRET_VARIABLE } from "../secret-file.js";
-import { settingNamed } from "../settings.js";
-import type { Discovery } from "./etcd/discovery.js";
-import type { Given, Value } from "./etcd/given.js";
-import { etcdTranslator } from "./etcd/translate.js";
-import { folderOf, refuseAmbiguousStore, refuseFormerPlaces, withFolder } from "./file-paths.js";
-import { readConfigFile } from "./files.js";
-import { fromEnvironment, fromFile, fromFlags, fromText, type YamlReader } from "./sources.js";
-import { checkStrayVariables } from "./stray-variables.js";
+import { present } from "../../../base/assert.ts";
+import { type Environment, type Flags, textFlag, variable } from "../../../terminal/flags.ts";
+import { readPath } from "../../../terminal/input/path.ts";
+import { strayAt } from "../../../terminal/output/text.ts";
+import { checkLayers, emptyError } from "../closing.ts";
+import { openFilesMax } from "../open-files.ts";
+import { merge, type RawSettings, type RawValue } from "../raw-settings.ts";
+import { SECRET_VARIABLE } from "../secret-file.ts";
+import { settingNamed } from "../settings.ts";
+import type { Discovery } from "./etcd/discovery.ts";
+import type { Given, Value } from "./etcd/given.ts";
+import { etcdTranslator } from "./etcd/translate.ts";
+import { folderOf, refuseAmbiguousStore, refuseFormerPlaces, withFolder } from "./file-paths.ts";
+import { readConfigFile } from "./files.ts";
+import { fromEnvironment, fromFile, fromFlags, fromText, type YamlReader } from "./sources.ts";
+import { checkStrayVariables } from "./stray-variables.ts";
 
 export type Sources = {
   readonly layers: readonly RawSettings[];
@@ -46,7 +46,7 @@ type YamlReaders = { readonly own: YamlReader; readonly etcd: (text: string, pat
 export async function loadSources(text: string | undefined, flags: Flags): Promise<Sources> {
   const file = textFlag(flags, "config") ?? textFlag(flags, "configFile");
   const hasFile = (file ?? variable(process.env, "SYNOD_CONFIG") ?? variable(process.env, "ETCD_CONFIG_FILE")) !== undefined;
-  return readSources(text, flags, process.env, hasFile ? (await import("./yaml.js")).YAML_READERS : undefined);
+  return readSources(text, flags, process.env, hasFile ? (await import("./yaml.ts")).YAML_READERS : undefined);
 }
 
 /** Reads all sources, etcd's included. Throws `CliError` or `SettingError`, also where a file cannot be read. */

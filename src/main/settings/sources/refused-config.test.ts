@@ -1,7 +1,7 @@
 /** Every kind of wrong value in a server's configuration, with its exact message and hint. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Input, refusal, THREE, temporaryFile } from "./testing/resolve.js";
+import { type Input, refusal, THREE, temporaryFile } from "./testing/resolve.ts";
 
 const ADDRESS_FORM = "host:port, such as 127.0.0.1:8000, localhost:8000, [::1]:8000 or db1.example.org:8000";
 const REPLICAS = "replica:'127.0.0.1:9000' replica:'127.0.0.1:9001'";

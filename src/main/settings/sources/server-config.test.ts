@@ -5,14 +5,14 @@ import assert from "node:assert/strict";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { connectionsWithinMemory } from "../../../core/server/terms/memory.js";
-import { machineMemoryBytes } from "../../../grpc/machine-memory.js";
-import { CliError } from "../../../terminal/errors.js";
-import { renderShown } from "../../../tools/server/config-show.js";
-import { startFailure } from "../../../tools/server/server.js";
-import { showSettings } from "../server-config.js";
-import { readSources } from "./read-sources.js";
-import { refusal, resolve, THREE, temporaryFile } from "./testing/resolve.js";
+import { connectionsWithinMemory } from "../../../core/server/terms/memory.ts";
+import { machineMemoryBytes } from "../../../grpc/machine-memory.ts";
+import { CliError } from "../../../terminal/errors.ts";
+import { renderShown } from "../../../tools/server/config-show.ts";
+import { startFailure } from "../../../tools/server/server.ts";
+import { showSettings } from "../server-config.ts";
+import { readSources } from "./read-sources.ts";
+import { refusal, resolve, THREE, temporaryFile } from "./testing/resolve.ts";
 
 test("the secret is a file, or SYNOD_SECRET unless a stronger layer names a file", () => {
   const env = { SYNOD_SECRET: "ab", SYNOD_SECRET_FILE: "/e" };

@@ -3,16 +3,16 @@
  * that remember their origin. It must never decide whether a value is allowed; server-config.ts does, after the layers are merged.
  */
 
-import { splitAddresses } from "../../../base/address.js";
-import { messageOf } from "../../../base/errors.js";
-import { nearest } from "../../../base/suggest.js";
-import { badArgument, CliError } from "../../../terminal/errors.js";
-import { lineFinder } from "../../../terminal/input/decode.js";
-import { CLOSING_SETTINGS, emptyError } from "../closing.js";
-import type { Layer, Origin, RawSettings, RawValue } from "../raw-settings.js";
-import { flagOf, optionOf, SETTING_NAMES, SETTINGS, type Setting, settingNamed, variableOf } from "../settings.js";
-import { ETCD_FLAGS } from "./etcd/flags.js";
-import { parseTextFormat, TEXT_LENGTH_MAX, type TextField, TextFormatError, type TextValue } from "./text-format.js";
+import { splitAddresses } from "../../../base/address.ts";
+import { messageOf } from "../../../base/errors.ts";
+import { nearest } from "../../../base/suggest.ts";
+import { badArgument, CliError } from "../../../terminal/errors.ts";
+import { lineFinder } from "../../../terminal/input/decode.ts";
+import { CLOSING_SETTINGS, emptyError } from "../closing.ts";
+import type { Layer, Origin, RawSettings, RawValue } from "../raw-settings.ts";
+import { flagOf, optionOf, SETTING_NAMES, SETTINGS, type Setting, settingNamed, variableOf } from "../settings.ts";
+import { ETCD_FLAGS } from "./etcd/flags.ts";
+import { parseTextFormat, TEXT_LENGTH_MAX, type TextField, TextFormatError, type TextValue } from "./text-format.ts";
 
 /** Reads the argument of `synod server`. Throws `CliError` that names the place and the field. */
 export function fromText(text: string, layer: Layer, name: string): RawSettings {

@@ -1,11 +1,11 @@
 /** Judges the variables that begin with SYNOD_ or ETCD_, and are no setting. It must never repeat a value, which may be a password. */
-import type { Environment } from "../../../terminal/flags.js";
-import { type RawSettings, SettingError, throwAll } from "../raw-settings.js";
-import { SETTINGS, variableOf } from "../settings.js";
-import { ETCD_FLAGS, spellingsOf } from "./etcd/flags.js";
-import { variableOf as etcdVariableOf, type Given } from "./etcd/given.js";
-import { correctionTo, resembled } from "./misspelling.js";
-import { isOfKubernetes } from "./service-variables.js";
+import type { Environment } from "../../../terminal/flags.ts";
+import { type RawSettings, SettingError, throwAll } from "../raw-settings.ts";
+import { SETTINGS, variableOf } from "../settings.ts";
+import { ETCD_FLAGS, spellingsOf } from "./etcd/flags.ts";
+import { variableOf as etcdVariableOf, type Given } from "./etcd/given.ts";
+import { correctionTo, resembled } from "./misspelling.ts";
+import { isOfKubernetes } from "./service-variables.ts";
 
 /** Also with two letters swapped. Other near prefixes belong to others: ETCD1_NAME, SYNO_PASSWORD. */
 const PREFIX = /^(SYNOD|SNYOD|SYOND|SYNDO|ETCD|ECTD|ETDC)_/;

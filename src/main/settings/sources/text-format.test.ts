@@ -4,8 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fc } from "../../../base/testing/fast-check.js";
-import { parseTextFormat, quoteText, TEXT_LENGTH_MAX, type TextField, TextFormatError, type TextValue } from "./text-format.js";
+import { fc } from "../../../base/testing/fast-check.ts";
+import { parseTextFormat, quoteText, TEXT_LENGTH_MAX, type TextField, TextFormatError, type TextValue } from "./text-format.ts";
 
 /** `name=value` for each field, lists in brackets: short enough for a table. */
 function show(fields: readonly TextField[]): string {

@@ -5,8 +5,8 @@
  * Source: the text format language specification at protobuf.dev.
  */
 
-import { utf8Encode } from "../../../base/utf8.js";
-import { bytesOf, strayAt, textOf } from "../../../terminal/output/text.js";
+import { utf8Encode } from "../../../base/utf8.ts";
+import { bytesOf, strayAt, textOf } from "../../../terminal/output/text.ts";
 
 /** Counted from 1, in UTF-16 units. */
 export type Position = { readonly line: number; readonly column: number };

@@ -1,10 +1,10 @@
 /** Reads a --config that is written in YAML. Import this file dynamically, since it loads the YAML library. */
-import { badArgument } from "../../../terminal/errors.js";
-import { readYaml, type YamlEntry, YamlError } from "../../../terminal/input/yaml.js";
-import type { RawSettings, RawValue } from "../raw-settings.js";
-import { type Setting, settingNamed } from "../settings.js";
-import { NULL, readEtcdFile } from "./etcd/yaml.js";
-import { earlierValues, split, unknownField } from "./sources.js";
+import { badArgument } from "../../../terminal/errors.ts";
+import { readYaml, type YamlEntry, YamlError } from "../../../terminal/input/yaml.ts";
+import type { RawSettings, RawValue } from "../raw-settings.ts";
+import { type Setting, settingNamed } from "../settings.ts";
+import { NULL, readEtcdFile } from "./etcd/yaml.ts";
+import { earlierValues, split, unknownField } from "./sources.ts";
 
 /** The readers of both files of settings. */
 export const YAML_READERS = { own: readOwnFile, etcd: readEtcdFile };

@@ -4,15 +4,15 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { chainHash, ZERO_HASH } from "../../../base/hash64.js";
-import { utf8Encode } from "../../../base/utf8.js";
-import { BALLOT_ZERO, type Ballot, ballot } from "../../terms/ballot.js";
-import { type Batch, commandsBatch, configurationBatch, NOOP_BATCH } from "../../terms/batch.js";
-import { type Configuration, genesisConfiguration } from "../../terms/configuration.js";
-import type { PledgeSend } from "../../terms/effect.js";
-import { address, clusterId, diskId, replicaId, slot } from "../../terms/ids.js";
-import type { Pledge, PromiseEntry, PromiseReply } from "../../terms/message.js";
-import { type Durable, emptyDurable } from "../../terms/record.js";
+import { chainHash, ZERO_HASH } from "../../../base/hash64.ts";
+import { utf8Encode } from "../../../base/utf8.ts";
+import { BALLOT_ZERO, type Ballot, ballot } from "../../terms/ballot.ts";
+import { type Batch, commandsBatch, configurationBatch, NOOP_BATCH } from "../../terms/batch.ts";
+import { type Configuration, genesisConfiguration } from "../../terms/configuration.ts";
+import type { PledgeSend } from "../../terms/effect.ts";
+import { address, clusterId, diskId, replicaId, slot } from "../../terms/ids.ts";
+import type { Pledge, PromiseEntry, PromiseReply } from "../../terms/message.ts";
+import { type Durable, emptyDurable } from "../../terms/record.ts";
 import {
   checkActivation,
   checkApply,
@@ -30,7 +30,7 @@ import {
   type History,
   InvariantViolation,
   noteStart,
-} from "./cluster.js";
+} from "./cluster.ts";
 
 const where = (n: number) => address(`n${n}:1`);
 const disk = (n: number) => diskId(String(n).repeat(32));

@@ -3,16 +3,16 @@
  * sent and decided, across crashes. A simulator tells it what happened, in order; it must never communicate with a replica, so that it
  * cannot share the code's mistakes.
  */
-import { chainHash, type Hash64, ZERO_HASH } from "../../../base/hash64.js";
-import { ALARM } from "../../safety/refusals.js";
-import { BALLOT_ZERO, type Ballot, compareBallots, formatBallot } from "../../terms/ballot.js";
-import { type Batch, NOOP_BATCH } from "../../terms/batch.js";
-import type { Configuration } from "../../terms/configuration.js";
-import type { Effect, PledgeSend } from "../../terms/effect.js";
-import type { Address, DiskId, ReplicaId, Slot } from "../../terms/ids.js";
-import type { PromiseEntry, PromiseReply, SnapshotMeta } from "../../terms/message.js";
-import type { Durable, WalRecord } from "../../terms/record.js";
-import { configurationFault, diskOf, type Fault, isQuorumOf, isSameConfiguration, settledFault } from "./configuration.js";
+import { chainHash, type Hash64, ZERO_HASH } from "../../../base/hash64.ts";
+import { ALARM } from "../../safety/refusals.ts";
+import { BALLOT_ZERO, type Ballot, compareBallots, formatBallot } from "../../terms/ballot.ts";
+import { type Batch, NOOP_BATCH } from "../../terms/batch.ts";
+import type { Configuration } from "../../terms/configuration.ts";
+import type { Effect, PledgeSend } from "../../terms/effect.ts";
+import type { Address, DiskId, ReplicaId, Slot } from "../../terms/ids.ts";
+import type { PromiseEntry, PromiseReply, SnapshotMeta } from "../../terms/message.ts";
+import type { Durable, WalRecord } from "../../terms/record.ts";
+import { configurationFault, diskOf, type Fault, isQuorumOf, isSameConfiguration, settledFault } from "./configuration.ts";
 
 /** A cluster broke a promise of the protocol; `invariant` is its number in PROTOCOL §7.1. */
 export class InvariantViolation extends Error {

@@ -2,8 +2,8 @@
  * The rules for consecutive configurations (PROTOCOL §7.1, invariants 13 and 33) and for quorums.
  * They are written independently, so that the check cannot share the mistakes of terms/configuration.ts. Pure.
  */
-import { type Configuration, encodeConfiguration, type RosterEntry } from "../../terms/configuration.js";
-import type { ReplicaId, Slot } from "../../terms/ids.js";
+import { type Configuration, encodeConfiguration, type RosterEntry } from "../../terms/configuration.ts";
+import type { ReplicaId, Slot } from "../../terms/ids.ts";
 
 /** A violation, with the number of its invariant. */
 export type Fault = { readonly invariant: number; readonly text: string };

@@ -1,9 +1,9 @@
 /** Gets the temporary keys of a role from AWS's credential library, which renews them before they expire. No message may hold a secret. */
-import { type AwsSettings, type Keys, NO_CREDENTIALS_HINT, type RoleSource } from "./aws-settings.js";
-import { transportOf } from "./exchange.js";
-import { BucketFailure } from "./failure.js";
-import { type AwsError, defaultProvider, fromHttp, fromIni, isThrottlingError } from "./libraries.js";
-import { PROXY_LOGIN_HINT } from "./proxy.js";
+import { type AwsSettings, type Keys, NO_CREDENTIALS_HINT, type RoleSource } from "./aws-settings.ts";
+import { transportOf } from "./exchange.ts";
+import { BucketFailure } from "./failure.ts";
+import { type AwsError, defaultProvider, fromHttp, fromIni, isThrottlingError } from "./libraries.ts";
+import { PROXY_LOGIN_HINT } from "./proxy.ts";
 
 type Provider = () => Promise<Omit<Keys, "kind" | "sessionToken"> & { readonly sessionToken?: string; readonly expiration?: Date }>;
 

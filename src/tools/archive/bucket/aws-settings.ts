@@ -6,13 +6,13 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { decodeFile, zeroBytesNote } from "../../../base/encoding.js";
-import { badArgument, reasonOf } from "../../../terminal/errors.js";
-import type { Environment } from "../../../terminal/flags.js";
-import { decodeText } from "../../../terminal/input/decode.js";
-import { type InputKind, readInput } from "../../../terminal/input/file.js";
-import { homeDirectory } from "../../../terminal/input/path.js";
-import type { ProxySettings } from "./proxy.js";
+import { decodeFile, zeroBytesNote } from "../../../base/encoding.ts";
+import { badArgument, reasonOf } from "../../../terminal/errors.ts";
+import type { Environment } from "../../../terminal/flags.ts";
+import { decodeText } from "../../../terminal/input/decode.ts";
+import { type InputKind, readInput } from "../../../terminal/input/file.ts";
+import { homeDirectory } from "../../../terminal/input/path.ts";
+import type { ProxySettings } from "./proxy.ts";
 
 export type Keys = { readonly kind: "keys"; readonly accessKeyId: string; readonly secretAccessKey: string; readonly sessionToken: string };
 

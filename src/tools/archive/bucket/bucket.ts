@@ -1,5 +1,5 @@
 /** What every kind of bucket provides. */
-import type { Environment } from "../../../terminal/flags.js";
+import type { Environment } from "../../../terminal/flags.ts";
 
 /** The largest object that is read. It is the most that Node reads from a file at once. */
 export const OBJECT_BYTES_MAX = 2000 * 2 ** 20;

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { temporaryFolder } from "../../../base/testing/temporary-folder.js";
-import { type Walk, walkFiles } from "./directory-walk.js";
+import { temporaryFolder } from "../../../base/testing/temporary-folder.ts";
+import { type Walk, walkFiles } from "./directory-walk.ts";
 
 const NAMES = ["a-", "a.b/1", "a/1", "a/2-", "a/2/x", "a/2/y", "a/20", "a0", "b/c/d", ...Array.from("qwertzuiop", (last) => `c/${last}`)];
 

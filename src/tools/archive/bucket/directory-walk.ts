@@ -4,7 +4,7 @@
  */
 import { opendir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { reasonOf } from "../../../terminal/errors.js";
+import { reasonOf } from "../../../terminal/errors.ts";
 
 /** About 20 MB of a log's names. Reading a folder of 3 million 15 times costs about as much as asking for their sizes. */
 const BATCH_MAX = 200_000;

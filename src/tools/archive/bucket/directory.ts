@@ -3,13 +3,13 @@
 import { randomUUID } from "node:crypto";
 import { readdir, readFile, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
-import { checkSize, InputTooLarge } from "../../../base/limited-input.js";
-import { NodeFileSystem } from "../../../main/adapters/node-file-system.js";
-import { reasonOf } from "../../../terminal/errors.js";
-import { writeWhole } from "../../../terminal/output/whole-file.js";
-import { type Bucket, OBJECT_BYTES_MAX, type Receipt, type StoredObject } from "./bucket.js";
-import { forEachEntry, ifMissing, walkFiles } from "./directory-walk.js";
-import { BucketFailure } from "./failure.js";
+import { checkSize, InputTooLarge } from "../../../base/limited-input.ts";
+import { NodeFileSystem } from "../../../main/adapters/node-file-system.ts";
+import { reasonOf } from "../../../terminal/errors.ts";
+import { writeWhole } from "../../../terminal/output/whole-file.ts";
+import { type Bucket, OBJECT_BYTES_MAX, type Receipt, type StoredObject } from "./bucket.ts";
+import { forEachEntry, ifMissing, walkFiles } from "./directory-walk.ts";
+import { BucketFailure } from "./failure.ts";
 
 /** A file is written under such a name at the top of the directory, and then moved to its place. */
 const UNFINISHED = /^\.synod-[\da-f-]{36}$/;

@@ -8,12 +8,12 @@ import { request as https, type RequestOptions } from "node:https";
 import { isIP, type Socket } from "node:net";
 import { Readable } from "node:stream";
 import { checkServerIdentity } from "node:tls";
-import { checkSize } from "../../../base/limited-input.js";
-import { gatherWithin } from "../../../terminal/input/stream.js";
-import type { AwsSettings } from "./aws-settings.js";
-import { OBJECT_BYTES_MAX } from "./bucket.js";
-import { buildQueryString, type HttpRequest, HttpsProxyAgent } from "./libraries.js";
-import { hostOf, proxyFor } from "./proxy.js";
+import { checkSize } from "../../../base/limited-input.ts";
+import { gatherWithin } from "../../../terminal/input/stream.ts";
+import type { AwsSettings } from "./aws-settings.ts";
+import { OBJECT_BYTES_MAX } from "./bucket.ts";
+import { buildQueryString, type HttpRequest, HttpsProxyAgent } from "./libraries.ts";
+import { hostOf, proxyFor } from "./proxy.ts";
 
 export type Answer = { readonly status: number; readonly headers: IncomingHttpHeaders; readonly body: Buffer };
 type Route = Pick<AwsSettings, "authorities" | "proxies">;

@@ -1,4 +1,4 @@
-import { CliError, EXIT } from "../../../terminal/errors.js";
+import { CliError, EXIT } from "../../../terminal/errors.ts";
 
 /** A call to a bucket has failed. Waiting may mend `unavailable`. `refused` is for missing rights, a wrong name, or a quota. */
 export class BucketFailure extends CliError {

@@ -1,15 +1,15 @@
 /** Where an archive's objects are kept: a directory or S3. */
 import { fileURLToPath } from "node:url";
-import { badArgument } from "../../../terminal/errors.js";
-import type { Bucket, BucketOptions } from "./bucket.js";
-import { DirectoryBucket } from "./directory.js";
+import { badArgument } from "../../../terminal/errors.ts";
+import type { Bucket, BucketOptions } from "./bucket.ts";
+import { DirectoryBucket } from "./directory.ts";
 
-export type { Bucket, BucketOptions, StoredObject } from "./bucket.js";
+export type { Bucket, BucketOptions, StoredObject } from "./bucket.ts";
 
 /** Opens a path, file:///path or s3://bucket/path. It neither makes nor asks anything yet. A wrong `url` is not quoted: it may hold a secret. */
 export async function openBucket(url: string, options: BucketOptions = {}): Promise<Bucket> {
   if (/^s3:\/\//i.test(url)) {
-    return new (await import("./s3.js")).S3Bucket(url, options);
+    return new (await import("./s3.ts")).S3Bucket(url, options);
   }
   if (/^file:\/\/(localhost)?\//i.test(url)) {
     return new DirectoryBucket(fileURLToPath(url));

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inspect } from "node:util";
-import { proxyFor } from "./proxy.js";
+import { proxyFor } from "./proxy.ts";
 
 const choose = (url: string, https: string, none?: string) => proxyFor(new URL(url), { http: undefined, https, none });
 

@@ -1,7 +1,7 @@
 /** Chooses the proxy for an address from HTTP_PROXY, HTTPS_PROXY and NO_PROXY. It must never quote them: they may hold a password. */
 import { BlockList, isIP } from "node:net";
 import { unescape as decodePercents } from "node:querystring";
-import { badArgument } from "../../../terminal/errors.js";
+import { badArgument } from "../../../terminal/errors.ts";
 
 export type ProxyServer = {
   /** Without the user and password. */

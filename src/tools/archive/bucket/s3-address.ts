@@ -1,9 +1,9 @@
 /** Where a bucket is. AWS's library knows the hosts of AWS. At another endpoint only the addressing style counts, not AWS's rules for names. */
 
-import { messageOf } from "../../../base/errors.js";
-import { badArgument } from "../../../terminal/errors.js";
-import type { AwsSettings } from "./aws-settings.js";
-import { AwsClient } from "./libraries.js";
+import { messageOf } from "../../../base/errors.ts";
+import { badArgument } from "../../../terminal/errors.ts";
+import type { AwsSettings } from "./aws-settings.ts";
+import { AwsClient } from "./libraries.ts";
 
 /** The mode `auto`, which the user's files may name, would ask the instance's metadata service. */
 const { endpointProvider } = new AwsClient({ defaultsMode: "standard" }).config;

@@ -8,10 +8,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { inspect } from "node:util";
-import { readAwsSettings } from "./aws-settings.js";
-import { listAll } from "./bucket.js";
-import { openBucket } from "./open.js";
-import { addressOf } from "./s3-address.js";
+import { readAwsSettings } from "./aws-settings.ts";
+import { listAll } from "./bucket.ts";
+import { openBucket } from "./open.ts";
+import { addressOf } from "./s3-address.ts";
 
 const HOME = mkdtempSync(join(tmpdir(), "synod-aws-"));
 after(() => rmSync(HOME, { recursive: true }));

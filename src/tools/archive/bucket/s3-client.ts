@@ -4,16 +4,16 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { present } from "../../../base/assert.js";
-import { CliError, reasonOf } from "../../../terminal/errors.js";
-import { AwsRole } from "./aws-role.js";
-import { type AwsSettings, type Keys, REGION, readAwsSettings } from "./aws-settings.js";
-import type { BucketOptions } from "./bucket.js";
-import { type Answer, transportOf } from "./exchange.js";
-import { BucketFailure } from "./failure.js";
-import { AwsClient, type AwsError, HttpRequest, isThrottlingError } from "./libraries.js";
-import { PROXY_LOGIN_HINT, proxyFor } from "./proxy.js";
-import { addressOf } from "./s3-address.js";
+import { present } from "../../../base/assert.ts";
+import { CliError, reasonOf } from "../../../terminal/errors.ts";
+import { AwsRole } from "./aws-role.ts";
+import { type AwsSettings, type Keys, REGION, readAwsSettings } from "./aws-settings.ts";
+import type { BucketOptions } from "./bucket.ts";
+import { type Answer, transportOf } from "./exchange.ts";
+import { BucketFailure } from "./failure.ts";
+import { AwsClient, type AwsError, HttpRequest, isThrottlingError } from "./libraries.ts";
+import { PROXY_LOGIN_HINT, proxyFor } from "./proxy.ts";
+import { addressOf } from "./s3-address.ts";
 
 export type Call<Output> = {
   /** Completes "cannot". */

@@ -1,9 +1,9 @@
 /** A bucket in S3 or a service like it. It needs PutObject, GetObject, ListObjectsV2 and DeleteObject, and no conditional write. */
 import { createHash } from "node:crypto";
 import type { ListObjectsV2Output } from "@aws-sdk/client-s3";
-import { badArgument } from "../../../terminal/errors.js";
-import type { Bucket, BucketOptions, Receipt, StoredObject } from "./bucket.js";
-import { BucketFailure } from "./failure.js";
+import { badArgument } from "../../../terminal/errors.ts";
+import type { Bucket, BucketOptions, Receipt, StoredObject } from "./bucket.ts";
+import { BucketFailure } from "./failure.ts";
 import {
   type AwsError,
   DeleteObjectCommand,
@@ -11,8 +11,8 @@ import {
   GetObjectCommand,
   ListObjectsV2Command,
   PutObjectCommand,
-} from "./libraries.js";
-import { S3Client } from "./s3-client.js";
+} from "./libraries.ts";
+import { S3Client } from "./s3-client.ts";
 
 export class S3Bucket implements Bucket {
   readonly url: string;

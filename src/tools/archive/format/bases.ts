@@ -1,8 +1,8 @@
 /** The bases of a timeline, judged by the names and sizes of their objects and by their manifests. */
-import { MalformedBytes } from "../../../base/bytes.js";
-import type { Bucket } from "../bucket/bucket.js";
-import { type Extent, manifestName, type ParsedName, pieceName } from "./names.js";
-import { checkObject, type ManifestHeader, NewerFormat, OBJECT_BYTES_MIN } from "./object.js";
+import { MalformedBytes } from "../../../base/bytes.ts";
+import type { Bucket } from "../bucket/bucket.ts";
+import { type Extent, manifestName, type ParsedName, pieceName } from "./names.ts";
+import { checkObject, type ManifestHeader, NewerFormat, OBJECT_BYTES_MIN } from "./object.ts";
 
 export type Base = Extent & {
   readonly manifest: string;

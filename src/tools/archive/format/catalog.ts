@@ -1,10 +1,10 @@
 /** What an archive holds, judged by its head, its manifests and its listing. Whether objects are whole shows only when they are read. */
-import { CliError, EXIT } from "../../../terminal/errors.js";
-import type { Bucket } from "../bucket/bucket.js";
-import { type Base, BaseList, type Manifests, recordedMsOf } from "./bases.js";
-import { type Era, LogIndex, logPages, partsIn, type Run } from "./log-index.js";
-import { expireName, HEAD, isTimeline, parseKeep, parseName, parseTimeline, rivalName } from "./names.js";
-import { type HeadHeader, NewerFormat, readIfWhole } from "./object.js";
+import { CliError, EXIT } from "../../../terminal/errors.ts";
+import type { Bucket } from "../bucket/bucket.ts";
+import { type Base, BaseList, type Manifests, recordedMsOf } from "./bases.ts";
+import { type Era, LogIndex, logPages, partsIn, type Run } from "./log-index.ts";
+import { expireName, HEAD, isTimeline, parseKeep, parseName, parseTimeline, rivalName } from "./names.ts";
+import { type HeadHeader, NewerFormat, readIfWhole } from "./object.ts";
 
 export const NEWER_RELEASE = "the release of Synod that wrote the archive, or a later one";
 

@@ -1,4 +1,4 @@
-import type { Cause } from "./object.js";
+import type { Cause } from "./object.ts";
 
 /** Each ends the sentence "The timeline began because". */
 export const CAUSES: Readonly<Record<Cause, string>> = {

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { inspect } from "node:util";
 import { generateIdentity, identityToRecipient } from "age-encryption";
-import { decryptWith, encryptTo } from "./encryption.js";
+import { decryptWith, encryptTo } from "./encryption.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "synod-age-"));
 after(() => rmSync(scratch, { recursive: true }));

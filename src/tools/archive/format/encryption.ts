@@ -4,10 +4,10 @@
  */
 
 import { setImmediate } from "node:timers/promises";
-import { decodeFile, zeroBytesNote } from "../../../base/encoding.js";
-import { messageOf } from "../../../client/checks.js";
-import { badArgument, CliError, EXIT, reasonOf } from "../../../terminal/errors.js";
-import { readInput } from "../../../terminal/input/file.js";
+import { decodeFile, zeroBytesNote } from "../../../base/encoding.ts";
+import { messageOf } from "../../../client/checks.ts";
+import { badArgument, CliError, EXIT, reasonOf } from "../../../terminal/errors.ts";
+import { readInput } from "../../../terminal/input/file.ts";
 
 /** Gives an age file. */
 export type Encrypt = (bytes: Uint8Array) => Promise<Uint8Array>;

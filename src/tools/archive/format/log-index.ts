@@ -1,7 +1,7 @@
 /** A summary of a timeline's log, made from a listing page by page. A year has millions of parts, so it keeps only the newest names. */
-import type { Bucket, StoredObject } from "../bucket/bucket.js";
-import { type Extent, parseName } from "./names.js";
-import { OBJECT_BYTES_MIN } from "./object.js";
+import type { Bucket, StoredObject } from "../bucket/bucket.ts";
+import { type Extent, parseName } from "./names.ts";
+import { OBJECT_BYTES_MIN } from "./object.ts";
 
 /** About a day of parts. Older pages are listed again when they are needed. */
 const PAGES_KEPT = 10;

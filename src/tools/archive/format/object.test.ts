@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { MalformedBytes } from "../../../base/bytes.js";
-import { ONLY_IN_FULL, SLOW } from "../../../base/testing/run-settings.js";
-import { unpack, zip } from "./object.js";
+import { MalformedBytes } from "../../../base/bytes.ts";
+import { ONLY_IN_FULL, SLOW } from "../../../base/testing/run-settings.ts";
+import { unpack, zip } from "./object.ts";
 
 function contentOf(body: Uint8Array): Promise<Uint8Array> {
   return unpack({ header: { kind: "piece" }, isEncrypted: false, body, checksum: "", bytes: body.length }, () => assert.fail());

@@ -8,12 +8,12 @@
 import { createHash } from "node:crypto";
 import { promisify } from "node:util";
 import { constants, createGunzip, gunzip, gzip } from "node:zlib";
-import { ByteReader, MalformedBytes } from "../../../base/bytes.js";
-import { codeOf } from "../../../base/errors.js";
-import { InputTooLarge } from "../../../base/limited-input.js";
-import { piecesWithin } from "../../../terminal/input/stream.js";
-import type { Bucket } from "../bucket/bucket.js";
-import type { Decrypt, Encrypt } from "./encryption.js";
+import { ByteReader, MalformedBytes } from "../../../base/bytes.ts";
+import { codeOf } from "../../../base/errors.ts";
+import { InputTooLarge } from "../../../base/limited-input.ts";
+import { piecesWithin } from "../../../terminal/input/stream.ts";
+import type { Bucket } from "../bucket/bucket.ts";
+import type { Decrypt, Encrypt } from "./encryption.ts";
 
 /** A reader refuses a later format. Fields may be added to a header without a new one. */
 export const FORMAT = 1;
@@ -131,7 +131,7 @@ export type Zipped = { readonly zipped: Uint8Array };
 /** The content of a body, in stretches. */
 export type Content = readonly (Uint8Array | Zipped)[];
 
-export { UNKNOWN_USERS, usersVersion } from "../../common/follow/cluster.js";
+export { UNKNOWN_USERS, usersVersion } from "../../common/follow/cluster.ts";
 
 export function hasAuth(version: number): boolean {
   return version % 2 === 1;

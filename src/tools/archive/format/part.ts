@@ -1,10 +1,10 @@
 /** The content of a part of the log: one line of JSON with leases and times, then etcd's `Event` messages, each as a field 1. */
 import { createHash, type Hash } from "node:crypto";
-import { EMPTY_BYTES, MalformedBytes } from "../../../base/bytes.js";
-import { bytesTag, FieldReader, numberTag } from "../../../base/field-reader.js";
-import { FieldWriter, fieldBytes } from "../../../base/field-writer.js";
-import { type LeaseId, leaseId, NO_LEASE, type Pair, revision } from "../../../core/kv/model.js";
-import { type Content, splitLine } from "./object.js";
+import { EMPTY_BYTES, MalformedBytes } from "../../../base/bytes.ts";
+import { bytesTag, FieldReader, numberTag } from "../../../base/field-reader.ts";
+import { FieldWriter, fieldBytes } from "../../../base/field-writer.ts";
+import { type LeaseId, leaseId, NO_LEASE, type Pair, revision } from "../../../core/kv/model.ts";
+import { type Content, splitLine } from "./object.ts";
 
 /** The digest before a timeline's first revision. */
 export const FIRST_DIGEST = "";

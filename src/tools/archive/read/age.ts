@@ -1,7 +1,7 @@
 /** How fresh an archive is. The time in a part's name does not tell: an archiver that is far behind writes parts all the time. */
-import { newestTimeline, type Timeline } from "../format/catalog.js";
-import type { PartHeader } from "../format/object.js";
-import { type ArchiveReader, Damage, orDamage } from "./reader.js";
+import { newestTimeline, type Timeline } from "../format/catalog.ts";
+import type { PartHeader } from "../format/object.ts";
+import { type ArchiveReader, Damage, orDamage } from "./reader.ts";
 
 /** The header of each timeline's last part. Undefined if that part is missing or damaged. */
 export type LastHeaders = ReadonlyMap<Timeline, PartHeader | undefined>;

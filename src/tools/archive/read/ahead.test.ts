@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { workAhead } from "./ahead.js";
+import { workAhead } from "./ahead.ts";
 
 const isFarAhead = (begun: readonly number[]): boolean => begun.length > 2;
 

@@ -1,10 +1,10 @@
 /** Sums up each revision of the log, so that a person can find the one that did harm. */
 
-import { hasPrefix } from "../../../base/compare-bytes.js";
-import type { Pair } from "../../../core/kv/model.js";
-import type { Timeline } from "../format/catalog.js";
-import type { ArchiveReader, OpenPart } from "./reader.js";
-import { BrokenLog, replay } from "./replay.js";
+import { hasPrefix } from "../../../base/compare-bytes.ts";
+import type { Pair } from "../../../core/kv/model.ts";
+import type { Timeline } from "../format/catalog.ts";
+import type { ArchiveReader, OpenPart } from "./reader.ts";
+import { BrokenLog, replay } from "./replay.ts";
 
 export type ChangeFilter = { readonly prefix: Uint8Array; readonly sinceMs: number; readonly untilMs: number };
 

@@ -2,10 +2,10 @@
  * Finds the revision that a span had when the archiver's clock showed a time. A clock that jumped has shown some times twice and others
  * never. Those are refused; the times before and after are not.
  */
-import type { Span, Timeline } from "../format/catalog.js";
-import type { Era } from "../format/log-index.js";
-import type { Mark } from "../format/part.js";
-import { type ArchiveReader, Damage, type OpenPart, orDamage } from "./reader.js";
+import type { Span, Timeline } from "../format/catalog.ts";
+import type { Era } from "../format/log-index.ts";
+import type { Mark } from "../format/part.ts";
+import { type ArchiveReader, Damage, type OpenPart, orDamage } from "./reader.ts";
 
 /** Archivers that ran at once may contradict each other by this much, which is put down to the clocks of two machines. */
 export const SKEW_MS_MAX = 60_000;

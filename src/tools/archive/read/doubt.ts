@@ -1,12 +1,12 @@
 /** Whether the state that was found for a time may lack earlier writes of some keys, because the archiver was down or behind then. */
 
-import { hasPrefix } from "../../../base/compare-bytes.js";
-import type { Span } from "../format/catalog.js";
-import { covers } from "./clock.js";
-import { DOUBT_MS_MAX } from "./gaps.js";
-import { type Point, resolvePoint } from "./point.js";
-import type { ArchiveReader } from "./reader.js";
-import { BrokenLog, replay } from "./replay.js";
+import { hasPrefix } from "../../../base/compare-bytes.ts";
+import type { Span } from "../format/catalog.ts";
+import { covers } from "./clock.ts";
+import { DOUBT_MS_MAX } from "./gaps.ts";
+import { type Point, resolvePoint } from "./point.ts";
+import type { ArchiveReader } from "./reader.ts";
+import { BrokenLog, replay } from "./replay.ts";
 
 /** A revision after the point that may have written under the prefix. Without `writtenMs`, the archive lacks it. */
 type NextWrite = { readonly revision: number; readonly writtenMs?: number | undefined };

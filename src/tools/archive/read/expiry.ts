@@ -1,7 +1,7 @@
 /** What retention deletes next, and what it keeps until the operator names it. The times are the earliest possible. */
-import { formatDuration } from "../../../base/quantities.js";
-import { type Base, recordedMsOf } from "../format/bases.js";
-import type { Catalog } from "../format/catalog.js";
+import { formatDuration } from "../../../base/quantities.ts";
+import { type Base, recordedMsOf } from "../format/bases.ts";
+import type { Catalog } from "../format/catalog.ts";
 
 /** All of a timeline that lies before a base, or without one the whole timeline. */
 export type Expiry = { readonly timeline: string; readonly before?: Base; readonly atMs: number };

@@ -4,9 +4,9 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:f
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
-import type { File, OpenOptions } from "../../../core/ports/file.js";
-import { NodeFileSystem } from "../../../main/adapters/node-file-system.js";
-import { writeNewFile } from "./extract.js";
+import type { File, OpenOptions } from "../../../core/ports/file.ts";
+import { NodeFileSystem } from "../../../main/adapters/node-file-system.ts";
+import { writeNewFile } from "./extract.ts";
 
 /** Enough for one sync before the last. */
 const PIECES = 40;

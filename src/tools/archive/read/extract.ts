@@ -2,12 +2,12 @@
 import { createHash } from "node:crypto";
 import { access, constants, lstat } from "node:fs/promises";
 import { dirname } from "node:path";
-import { exportStore } from "../../../core/etcd-file/export.js";
-import type { KvStore } from "../../../core/kv/kv-store.js";
-import { WriteBehind } from "../../../core/storage/snapshots/write-behind.js";
-import { NodeFileSystem } from "../../../main/adapters/node-file-system.js";
-import { badArgument, CliError, fileFailure } from "../../../terminal/errors.js";
-import { writeWhole } from "../../../terminal/output/whole-file.js";
+import { exportStore } from "../../../core/etcd-file/export.ts";
+import type { KvStore } from "../../../core/kv/kv-store.ts";
+import { WriteBehind } from "../../../core/storage/snapshots/write-behind.ts";
+import { NodeFileSystem } from "../../../main/adapters/node-file-system.ts";
+import { badArgument, CliError, fileFailure } from "../../../terminal/errors.ts";
+import { writeWhole } from "../../../terminal/output/whole-file.ts";
 
 /** The disk works while later pieces are made, so that little is left for the last sync. */
 const SYNC_EVERY_BYTES = 32 * 2 ** 20;

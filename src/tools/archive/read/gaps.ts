@@ -1,7 +1,7 @@
 /** The times of which an archive knows little or nothing. */
-import type { Span, Timeline } from "../format/catalog.js";
-import type { LastHeaders } from "./age.js";
-import { isoTime } from "./point.js";
+import type { Span, Timeline } from "../format/catalog.ts";
+import type { LastHeaders } from "./age.ts";
+import { isoTime } from "./point.ts";
 
 /** An archiver that keeps up reads the cluster each second, so it knows the time of a write better than this. */
 export const DOUBT_MS_MAX = 3000;

@@ -1,16 +1,16 @@
 /** Finds the revision and the timeline that a user means. In doubt it refuses. */
 
-import { formatDuration } from "../../../base/quantities.js";
-import { badArgument, CliError, EXIT } from "../../../terminal/errors.js";
-import { newestTimeline, type Span, type Timeline } from "../format/catalog.js";
-import { CAUSES } from "../format/causes.js";
-import type { Part } from "../format/log-index.js";
-import { namesTimeline } from "../format/names.js";
-import type { Cause, UsersMark } from "../format/object.js";
-import type { Mark } from "../format/part.js";
-import { type AtTime, covers, revisionAt } from "./clock.js";
-import { type ArchiveReader, Damage, type OpenPart, orDamage } from "./reader.js";
-import { hashOfKeys, type Place, readState } from "./state.js";
+import { formatDuration } from "../../../base/quantities.ts";
+import { badArgument, CliError, EXIT } from "../../../terminal/errors.ts";
+import { newestTimeline, type Span, type Timeline } from "../format/catalog.ts";
+import { CAUSES } from "../format/causes.ts";
+import type { Part } from "../format/log-index.ts";
+import { namesTimeline } from "../format/names.ts";
+import type { Cause, UsersMark } from "../format/object.ts";
+import type { Mark } from "../format/part.ts";
+import { type AtTime, covers, revisionAt } from "./clock.ts";
+import { type ArchiveReader, Damage, type OpenPart, orDamage } from "./reader.ts";
+import { hashOfKeys, type Place, readState } from "./state.ts";
 
 /** An archiver leaves a trace this often, even of an idle cluster. */
 const ALIVE_MS = 11 * 60_000;

@@ -1,16 +1,16 @@
 /** Gets the objects of an archive, and checks and decrypts them. It must never hand out a byte that no checksum has vouched for. */
 
-import { MalformedBytes } from "../../../base/bytes.js";
-import { badArgument, CliError, EXIT } from "../../../terminal/errors.js";
-import type { Bucket } from "../bucket/open.js";
-import type { Base } from "../format/bases.js";
-import { type Catalog, NEWER_RELEASE, readCatalog, type Timeline } from "../format/catalog.js";
-import type { Decrypt } from "../format/encryption.js";
-import type { Part } from "../format/log-index.js";
-import { pieceName } from "../format/names.js";
-import { type Checked, checkObject, type Header, NewerFormat, type PartHeader, unpack } from "../format/object.js";
-import { decodePart, type PartContent } from "../format/part.js";
-import { workAhead } from "./ahead.js";
+import { MalformedBytes } from "../../../base/bytes.ts";
+import { badArgument, CliError, EXIT } from "../../../terminal/errors.ts";
+import type { Bucket } from "../bucket/open.ts";
+import type { Base } from "../format/bases.ts";
+import { type Catalog, NEWER_RELEASE, readCatalog, type Timeline } from "../format/catalog.ts";
+import type { Decrypt } from "../format/encryption.ts";
+import type { Part } from "../format/log-index.ts";
+import { pieceName } from "../format/names.ts";
+import { type Checked, checkObject, type Header, NewerFormat, type PartHeader, unpack } from "../format/object.ts";
+import { decodePart, type PartContent } from "../format/part.ts";
+import { workAhead } from "./ahead.ts";
 
 /** Parts that are asked for at once. A day has thousands, and S3 takes tens of milliseconds for each. */
 const READ_AHEAD = 8;

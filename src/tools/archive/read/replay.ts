@@ -1,8 +1,8 @@
 /** Reads a stretch of a timeline's log. It must never skip a revision, nor mix two histories. */
-import type { Pair } from "../../../core/kv/model.js";
-import type { Timeline } from "../format/catalog.js";
-import { beginDigest, endDigest, eventsIn, frameEvents, pairOf } from "../format/part.js";
-import { type ArchiveReader, Damage, type OpenPart } from "./reader.js";
+import type { Pair } from "../../../core/kv/model.ts";
+import type { Timeline } from "../format/catalog.ts";
+import { beginDigest, endDigest, eventsIn, frameEvents, pairOf } from "../format/part.ts";
+import { type ArchiveReader, Damage, type OpenPart } from "./reader.ts";
 
 /** The revisions above `from`, up to `last`. */
 export type Stretch = { readonly timeline: Timeline; readonly from: number; readonly last: number };

@@ -2,12 +2,12 @@
  * Finds the users that go with a point. Only bases hold users; the log tells when they changed. So they come from a base that has the same
  * version, else from a later one, and the caller is told whenever they are not known to be those of the point.
  */
-import type { UserListing } from "../../../core/kv/auth/model.js";
-import type { Base } from "../format/bases.js";
-import { hasAuth, UNKNOWN_USERS, usersVersion } from "../format/object.js";
-import { isoTime, type Point } from "./point.js";
-import { type ArchiveReader, Damage, orDamage } from "./reader.js";
-import { type Keys, usersOf } from "./state.js";
+import type { UserListing } from "../../../core/kv/auth/model.ts";
+import type { Base } from "../format/bases.ts";
+import { hasAuth, UNKNOWN_USERS, usersVersion } from "../format/object.ts";
+import { isoTime, type Point } from "./point.ts";
+import { type ArchiveReader, Damage, orDamage } from "./reader.ts";
+import { type Keys, usersOf } from "./state.ts";
 
 export type ChosenUsers = {
   readonly users: UserListing;

@@ -1,10 +1,10 @@
 /** Finds all that is wrong with an archive, before the day of the restore. */
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import type { Base } from "../format/bases.js";
-import type { Timeline } from "../format/catalog.js";
-import { type ArchiveReader, Damage, orDamage } from "./reader.js";
-import { BrokenLog, replay } from "./replay.js";
-import { hashOfKeys, stateFrom } from "./state.js";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import type { Base } from "../format/bases.ts";
+import type { Timeline } from "../format/catalog.ts";
+import { type ArchiveReader, Damage, orDamage } from "./reader.ts";
+import { BrokenLog, replay } from "./replay.ts";
+import { hashOfKeys, stateFrom } from "./state.ts";
 
 export type Verdict = {
   /** A sentence for each. */

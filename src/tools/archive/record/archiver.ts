@@ -3,31 +3,31 @@
  * in the bucket. So a lost server, a crash and a second archiver are all the same case. It sees the world only through its options.
  */
 
-import { serverCodeOf } from "../../../client/calls/call-error.js";
-import { messageOf } from "../../../client/checks.js";
-import { StoreError } from "../../../client/error.js";
-import { insist } from "../../../client/waiting.js";
-import type { LeaseId } from "../../../core/kv/model.js";
-import type { Clock } from "../../../core/ports/clock.js";
-import type { Random } from "../../../core/ports/random.js";
-import { badArgument, CliError, EXIT } from "../../../terminal/errors.js";
-import { explainRequest } from "../../common/connect/failures.js";
-import { isClusterRefusal } from "../../common/connect/refusals.js";
-import { Compacted, type Source, type SourceCluster } from "../../common/follow/cluster.js";
-import { BucketFailure } from "../bucket/failure.js";
-import { listTimelines, NEWER_RELEASE, readHead, readTail } from "../format/catalog.js";
-import { rivalName } from "../format/names.js";
-import { NewerFormat, type Packing } from "../format/object.js";
-import { ArchiveClock } from "./clock.js";
-import { Diverged, Moved, UsersWentBack } from "./follower.js";
-import { saltOf } from "./log-writer.js";
-import { isRefusal, ObjectWriter } from "./object-writer.js";
-import { readCluster } from "./reading.js";
-import { Recording, type RecordingOptions } from "./recording.js";
-import { Retention } from "./retention.js";
-import { checkEndTimelines, putOnce, RetentionRules, type RulesOptions } from "./retention-rules.js";
-import { admitsAfter, type Findings, findStart, OtherHistory, type Start, type StartOptions } from "./start.js";
-import { newStatus } from "./status.js";
+import { serverCodeOf } from "../../../client/calls/call-error.ts";
+import { messageOf } from "../../../client/checks.ts";
+import { StoreError } from "../../../client/error.ts";
+import { insist } from "../../../client/waiting.ts";
+import type { LeaseId } from "../../../core/kv/model.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
+import type { Random } from "../../../core/ports/random.ts";
+import { badArgument, CliError, EXIT } from "../../../terminal/errors.ts";
+import { explainRequest } from "../../common/connect/failures.ts";
+import { isClusterRefusal } from "../../common/connect/refusals.ts";
+import { Compacted, type Source, type SourceCluster } from "../../common/follow/cluster.ts";
+import { BucketFailure } from "../bucket/failure.ts";
+import { listTimelines, NEWER_RELEASE, readHead, readTail } from "../format/catalog.ts";
+import { rivalName } from "../format/names.ts";
+import { NewerFormat, type Packing } from "../format/object.ts";
+import { ArchiveClock } from "./clock.ts";
+import { Diverged, Moved, UsersWentBack } from "./follower.ts";
+import { saltOf } from "./log-writer.ts";
+import { isRefusal, ObjectWriter } from "./object-writer.ts";
+import { readCluster } from "./reading.ts";
+import { Recording, type RecordingOptions } from "./recording.ts";
+import { Retention } from "./retention.ts";
+import { checkEndTimelines, putOnce, RetentionRules, type RulesOptions } from "./retention-rules.ts";
+import { admitsAfter, type Findings, findStart, OtherHistory, type Start, type StartOptions } from "./start.ts";
+import { newStatus } from "./status.ts";
 
 const PAUSE_MS = 500;
 /** A refusal may be a token or a key that is being renewed. It ends the archiver when it has come this often within `RECENT_MS`. */

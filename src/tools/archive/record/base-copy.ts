@@ -1,13 +1,13 @@
 /** Copies a snapshot into the archive piece by piece, so that it is never whole in memory, nor in the clear on a disk. */
 import { createHash } from "node:crypto";
-import { StoreError } from "../../../client/error.js";
-import { isBolt } from "../../../core/etcd-file/bolt-reader.js";
-import { CliError, EXIT } from "../../../terminal/errors.js";
-import { type Source, whileAlive } from "../../common/follow/cluster.js";
-import { type Extent, pieceName } from "../format/names.js";
-import { hasAuth, type ManifestHeader } from "../format/object.js";
-import type { ArchiveClock } from "./clock.js";
-import type { ObjectWriter } from "./object-writer.js";
+import { StoreError } from "../../../client/error.ts";
+import { isBolt } from "../../../core/etcd-file/bolt-reader.ts";
+import { CliError, EXIT } from "../../../terminal/errors.ts";
+import { type Source, whileAlive } from "../../common/follow/cluster.ts";
+import { type Extent, pieceName } from "../format/names.ts";
+import { hasAuth, type ManifestHeader } from "../format/object.ts";
+import type { ArchiveClock } from "./clock.ts";
+import type { ObjectWriter } from "./object-writer.ts";
 
 /** A base that lacks only its manifest. */
 export type Copied = { readonly extent: Extent; readonly header: ManifestHeader & { readonly pieceBytes: readonly number[] } };

@@ -1,18 +1,18 @@
 /** Knows the base on which a recording's log rests: takes new ones, and trusts none that it has not read back. */
 
-import { formatBytes } from "../../../base/quantities.js";
-import type { Source } from "../../common/follow/cluster.js";
-import type { Bucket } from "../bucket/bucket.js";
-import { BucketFailure } from "../bucket/failure.js";
-import { recordedMsOf } from "../format/bases.js";
-import type { Timeline } from "../format/catalog.js";
-import { type Extent, manifestName } from "../format/names.js";
-import { usersVersion } from "../format/object.js";
-import { type CopyOptions, copySnapshot } from "./base-copy.js";
-import type { LogWriter } from "./log-writer.js";
-import { type KnownBase, logReaches, readsBack } from "./read-back.js";
-import type { BaseState } from "./schedule.js";
-import type { RunStatus } from "./status.js";
+import { formatBytes } from "../../../base/quantities.ts";
+import type { Source } from "../../common/follow/cluster.ts";
+import type { Bucket } from "../bucket/bucket.ts";
+import { BucketFailure } from "../bucket/failure.ts";
+import { recordedMsOf } from "../format/bases.ts";
+import type { Timeline } from "../format/catalog.ts";
+import { type Extent, manifestName } from "../format/names.ts";
+import { usersVersion } from "../format/object.ts";
+import { type CopyOptions, copySnapshot } from "./base-copy.ts";
+import type { LogWriter } from "./log-writer.ts";
+import { type KnownBase, logReaches, readsBack } from "./read-back.ts";
+import type { BaseState } from "./schedule.ts";
+import type { RunStatus } from "./status.ts";
 
 /** What an archiver knows of bases, by the names of their manifests. It outlasts a recording. */
 export type BaseVerdicts = Map<string, "copying" | "given-up" | "whole" | "damaged">;

@@ -1,7 +1,7 @@
 /** The archiver's times. The time of day may jump, which shows against the steady clock. */
-import { waitFor } from "../../../client/waiting.js";
-import type { Clock } from "../../../core/ports/clock.js";
-import type { Random } from "../../../core/ports/random.js";
+import { waitFor } from "../../../client/waiting.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
+import type { Random } from "../../../core/ports/random.ts";
 
 /** A smaller difference between the two clocks is drift. */
 const STEP_MS_MIN = 50;

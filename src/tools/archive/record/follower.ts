@@ -2,17 +2,17 @@
  * One unbroken watch at one server, and the reads beside it that tell times and users. The log gets nothing before the watch has shown
  * that the cluster has the timeline's history.
  */
-import { hasCode } from "../../../client/checks.js";
-import { waitFor } from "../../../client/waiting.js";
-import { Compacted, type RevisionSlice, type Source, whileAlive } from "../../common/follow/cluster.js";
-import { UnbrokenWatch } from "../../common/follow/unbroken-watch.js";
-import { parseTimeline } from "../format/names.js";
-import { hasAuth, type Link } from "../format/object.js";
-import type { ArchiveClock } from "./clock.js";
-import { type IncomingOptions, IncomingRevision } from "./incoming.js";
-import type { LogWriter } from "./log-writer.js";
-import { hasOlderUsers, otherCluster, type Reading, readCluster } from "./reading.js";
-import type { Start } from "./start.js";
+import { hasCode } from "../../../client/checks.ts";
+import { waitFor } from "../../../client/waiting.ts";
+import { Compacted, type RevisionSlice, type Source, whileAlive } from "../../common/follow/cluster.ts";
+import { UnbrokenWatch } from "../../common/follow/unbroken-watch.ts";
+import { parseTimeline } from "../format/names.ts";
+import { hasAuth, type Link } from "../format/object.ts";
+import type { ArchiveClock } from "./clock.ts";
+import { type IncomingOptions, IncomingRevision } from "./incoming.ts";
+import type { LogWriter } from "./log-writer.ts";
+import { hasOlderUsers, otherCluster, type Reading, readCluster } from "./reading.ts";
+import type { Start } from "./start.ts";
 
 const READ_EVERY_MS = 1000;
 /** This many reads in a row may time out while a base is copied, which would otherwise have to begin again. */

@@ -1,8 +1,8 @@
 /** A revision whose events are arriving. It keeps no object for an event, and one that is larger than a part is compressed as it comes. */
 import type { Hash } from "node:crypto";
-import type { RevisionSlice } from "../../common/follow/cluster.js";
-import { type Content, type Packing, type Zipped, zip } from "../format/object.js";
-import { beginDigest, endDigest, frameEvents } from "../format/part.js";
+import type { RevisionSlice } from "../../common/follow/cluster.ts";
+import { type Content, type Packing, type Zipped, zip } from "../format/object.ts";
+import { beginDigest, endDigest, frameEvents } from "../format/part.ts";
 
 export type IncomingOptions = Packing & { readonly salt: string; readonly objectBytes: number };
 

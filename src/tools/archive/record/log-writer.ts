@@ -1,13 +1,13 @@
 /** Gathers the revisions of a timeline into parts, and writes those in order. What it has taken stays until it is written. */
 
 import { createHash } from "node:crypto";
-import { type LeaseId, leaseId } from "../../../core/kv/model.js";
-import { partName } from "../format/names.js";
-import type { Cause, Content, Link, PartHeader, Totals, UsersMark } from "../format/object.js";
-import { encodePart, type Mark } from "../format/part.js";
-import type { ArchiveClock, Moment } from "./clock.js";
-import type { WholeRevision } from "./incoming.js";
-import type { ObjectWriter } from "./object-writer.js";
+import { type LeaseId, leaseId } from "../../../core/kv/model.ts";
+import { partName } from "../format/names.ts";
+import type { Cause, Content, Link, PartHeader, Totals, UsersMark } from "../format/object.ts";
+import { encodePart, type Mark } from "../format/part.ts";
+import type { ArchiveClock, Moment } from "./clock.ts";
+import type { WholeRevision } from "./incoming.ts";
+import type { ObjectWriter } from "./object-writer.ts";
 
 /** With this many full parts unwritten, the archiver takes no more. */
 const BUFFER_PARTS_MAX = 4;

@@ -1,6 +1,6 @@
 /** The archiver's metrics, in the text format of Prometheus. */
-import { metricsPage } from "../../common/follow/metrics.js";
-import type { RunStatus } from "./status.js";
+import { metricsPage } from "../../common/follow/metrics.ts";
+import type { RunStatus } from "./status.ts";
 
 /** The page for one scrape. */
 export function metricsText(status: Readonly<RunStatus>, nowMs = Date.now()): string {

@@ -1,10 +1,10 @@
 /** Writes objects, also into a bucket that refuses to replace one, or keeps each version of it. */
-import type { Bucket } from "../bucket/bucket.js";
-import { BucketFailure } from "../bucket/failure.js";
-import { HEAD } from "../format/names.js";
-import { type Content, encodeObject, type Header, type HeadHeader, type Packing, readIfWhole } from "../format/object.js";
-import type { ArchiveClock } from "./clock.js";
-import type { RunStatus } from "./status.js";
+import type { Bucket } from "../bucket/bucket.ts";
+import { BucketFailure } from "../bucket/failure.ts";
+import { HEAD } from "../format/names.ts";
+import { type Content, encodeObject, type Header, type HeadHeader, type Packing, readIfWhole } from "../format/object.ts";
+import type { ArchiveClock } from "./clock.ts";
+import type { RunStatus } from "./status.ts";
 
 /** How long the head rests. A refusal may pass, and some services take only 10,000 versions of an object. */
 const HEAD_REST_MS = { refused: 3_600_000, versioned: 86_400_000 } as const;

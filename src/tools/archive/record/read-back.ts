@@ -1,8 +1,8 @@
 /** Checks by their checksums that the bucket gives back a base and its log. It needs no key. */
-import type { Bucket } from "../bucket/bucket.js";
-import { logParts } from "../format/log-index.js";
-import { type Extent, pieceName } from "../format/names.js";
-import { type ManifestHeader, readIfWhole } from "../format/object.js";
+import type { Bucket } from "../bucket/bucket.ts";
+import { logParts } from "../format/log-index.ts";
+import { type Extent, pieceName } from "../format/names.ts";
+import { type ManifestHeader, readIfWhole } from "../format/object.ts";
 
 export type KnownBase = Extent & { readonly header: ManifestHeader };
 

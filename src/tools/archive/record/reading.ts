@@ -1,9 +1,9 @@
 /** Asks a server for its revision and the version of its users, and notes when. */
 
-import { StoreError } from "../../../client/error.js";
-import type { Position, Source } from "../../common/follow/cluster.js";
-import { UNKNOWN_USERS, type UsersMark } from "../format/object.js";
-import type { ArchiveClock, Moment } from "./clock.js";
+import { StoreError } from "../../../client/error.ts";
+import type { Position, Source } from "../../common/follow/cluster.ts";
+import { UNKNOWN_USERS, type UsersMark } from "../format/object.ts";
+import type { ArchiveClock, Moment } from "./clock.ts";
 
 /** The cluster was at `revision` at some moment after `asked`. */
 export type Reading = Position & { readonly asked: Moment; readonly users: UsersMark };

@@ -1,13 +1,13 @@
 /** Which server a recording follows while its bucket is down. */
 import { rejects } from "node:assert/strict";
 import { test } from "node:test";
-import { NodeClock } from "../../../main/adapters/node-clock.js";
-import { NodeRandom } from "../../../main/adapters/node-random.js";
-import type { Source } from "../../common/follow/cluster.js";
-import { ArchiveClock } from "./clock.js";
-import { readCluster } from "./reading.js";
-import { Recording, type RecordingOptions } from "./recording.js";
-import type { Start } from "./start.js";
+import { NodeClock } from "../../../main/adapters/node-clock.ts";
+import { NodeRandom } from "../../../main/adapters/node-random.ts";
+import type { Source } from "../../common/follow/cluster.ts";
+import { ArchiveClock } from "./clock.ts";
+import { readCluster } from "./reading.ts";
+import { Recording, type RecordingOptions } from "./recording.ts";
+import type { Start } from "./start.ts";
 
 const OWN = "00000000000000c1";
 const REVISION = 3;

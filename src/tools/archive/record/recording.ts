@@ -1,18 +1,18 @@
 /** All that rests on one watch: runs the jobs that `nextStep` asks for, which write parts, bases and the head. */
 
-import { Compacted, type Source } from "../../common/follow/cluster.js";
-import type { Manifests } from "../format/bases.js";
-import { listTimelines, readBases, readTail } from "../format/catalog.js";
-import { CAUSES } from "../format/causes.js";
-import { parseTimeline, rivalName } from "../format/names.js";
-import { BaseKeeper, type KeeperOptions } from "./base-keeper.js";
-import { Follower } from "./follower.js";
-import { type LogOptions, LogWriter } from "./log-writer.js";
-import { hasOlderUsers, otherCluster, readCluster, readUsers } from "./reading.js";
-import type { Retention } from "./retention.js";
-import type { RetentionRules } from "./retention-rules.js";
-import { type BaseRules, type Job, nextStep, type RecordingState } from "./schedule.js";
-import type { Start } from "./start.js";
+import { Compacted, type Source } from "../../common/follow/cluster.ts";
+import type { Manifests } from "../format/bases.ts";
+import { listTimelines, readBases, readTail } from "../format/catalog.ts";
+import { CAUSES } from "../format/causes.ts";
+import { parseTimeline, rivalName } from "../format/names.ts";
+import { BaseKeeper, type KeeperOptions } from "./base-keeper.ts";
+import { Follower } from "./follower.ts";
+import { type LogOptions, LogWriter } from "./log-writer.ts";
+import { hasOlderUsers, otherCluster, readCluster, readUsers } from "./reading.ts";
+import type { Retention } from "./retention.ts";
+import type { RetentionRules } from "./retention-rules.ts";
+import { type BaseRules, type Job, nextStep, type RecordingState } from "./schedule.ts";
+import type { Start } from "./start.ts";
 
 const SURVEY_EVERY_MS = 600_000;
 /** The rest after a base, which doubles while bases fail. */

@@ -1,7 +1,7 @@
 /** What the operator has said about retention. The archive stores it, so a run without the flags deletes no more than the one before. */
-import { badArgument } from "../../../terminal/errors.js";
-import { type Bucket, listAll } from "../bucket/bucket.js";
-import { listTimelines } from "../format/catalog.js";
+import { badArgument } from "../../../terminal/errors.ts";
+import { type Bucket, listAll } from "../bucket/bucket.ts";
+import { listTimelines } from "../format/catalog.ts";
 import {
   expireName,
   isTimeline,
@@ -11,8 +11,8 @@ import {
   parseKeep,
   parseTimeline,
   type StoredKeep,
-} from "../format/names.js";
-import { formatKeep } from "../read/expiry.js";
+} from "../format/names.ts";
+import { formatKeep } from "../read/expiry.ts";
 
 /** Only for a new archive. An older one may have been recorded with any --keep. */
 const DEFAULT_KEEP_MS = 7 * 86_400_000;

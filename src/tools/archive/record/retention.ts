@@ -2,20 +2,20 @@
  * Deletes what is not needed to restore any time within --keep, and the last state of an ended timeline only if the operator has named
  * it. It takes only names that an archiver writes, and lets go of a base only for a later one that it has read back whole.
  */
-import { formatDuration } from "../../../base/quantities.js";
-import type { Bucket } from "../bucket/bucket.js";
-import { BucketFailure } from "../bucket/failure.js";
-import { type Base, type Manifests, objectsOf, recordedMsOf } from "../format/bases.js";
-import { listTimelines, readBases, readTail, type Timeline } from "../format/catalog.js";
-import { logParts } from "../format/log-index.js";
-import { expireName, rivalName } from "../format/names.js";
-import { isoTime } from "../read/point.js";
-import type { BaseVerdicts } from "./base-keeper.js";
-import type { ArchiveClock } from "./clock.js";
-import { isRefusal } from "./object-writer.js";
-import { logReaches, readsBack } from "./read-back.js";
-import type { RetentionRules } from "./retention-rules.js";
-import type { RunStatus } from "./status.js";
+import { formatDuration } from "../../../base/quantities.ts";
+import type { Bucket } from "../bucket/bucket.ts";
+import { BucketFailure } from "../bucket/failure.ts";
+import { type Base, type Manifests, objectsOf, recordedMsOf } from "../format/bases.ts";
+import { listTimelines, readBases, readTail, type Timeline } from "../format/catalog.ts";
+import { logParts } from "../format/log-index.ts";
+import { expireName, rivalName } from "../format/names.ts";
+import { isoTime } from "../read/point.ts";
+import type { BaseVerdicts } from "./base-keeper.ts";
+import type { ArchiveClock } from "./clock.ts";
+import { isRefusal } from "./object-writer.ts";
+import { logReaches, readsBack } from "./read-back.ts";
+import type { RetentionRules } from "./retention-rules.ts";
+import type { RunStatus } from "./status.ts";
 
 /** A base that has had no manifest for this long has lost its archiver. */
 const ABANDONED_MS = 6 * 3_600_000;

@@ -1,5 +1,5 @@
 /** Decides what a recording does next. It is a function of the state, and times are those of the steady clock. */
-import { hasAuth } from "../format/object.js";
+import { hasAuth } from "../format/object.ts";
 
 /** After a base, a change of users waits this long for the next, unless it turns authentication on or off. */
 const USERS_REST_MS = 600_000;

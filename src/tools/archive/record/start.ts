@@ -2,16 +2,16 @@
  * Where a recording begins: at the end of the newest timeline if the cluster still has that history, and else in a new timeline.
  * A cluster that was wiped or restored may have the same id and the same revisions, so only its events can tell.
  */
-import { badArgument } from "../../../terminal/errors.js";
-import type { Bucket } from "../bucket/bucket.js";
-import { recordedMsOf } from "../format/bases.js";
-import { readTail, type Timeline } from "../format/catalog.js";
-import { namesCluster, pieceName, rivalName, timelineName } from "../format/names.js";
-import { type Cause, hasAuth, type PartHeader, readIfWhole, usersVersion } from "../format/object.js";
-import { FIRST_DIGEST } from "../format/part.js";
-import { digestOf, type LogEnd, saltOf } from "./log-writer.js";
-import { hasOlderUsers, type Reading } from "./reading.js";
-import { isNamed } from "./retention-rules.js";
+import { badArgument } from "../../../terminal/errors.ts";
+import type { Bucket } from "../bucket/bucket.ts";
+import { recordedMsOf } from "../format/bases.ts";
+import { readTail, type Timeline } from "../format/catalog.ts";
+import { namesCluster, pieceName, rivalName, timelineName } from "../format/names.ts";
+import { type Cause, hasAuth, type PartHeader, readIfWhole, usersVersion } from "../format/object.ts";
+import { FIRST_DIGEST } from "../format/part.ts";
+import { digestOf, type LogEnd, saltOf } from "./log-writer.ts";
+import { hasOlderUsers, type Reading } from "./reading.ts";
+import { isNamed } from "./retention-rules.ts";
 
 /** A new timeline begins this many revisions early, so that there is something to compare even if the cluster then stays idle. */
 const LEAD_REVISIONS = 16;

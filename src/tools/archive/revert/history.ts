@@ -2,17 +2,17 @@
  * Finds out whether an archived state is of the running cluster's own past. The cluster's id does not tell: etcd derives it from its flags,
  * so a twin or a cluster that was set up anew has the same.
  */
-import type { Caller } from "../../../client/calls/caller.js";
-import { hasCode } from "../../../client/checks.js";
-import { readPages } from "../../../client/store/reads.js";
-import type { KeyValue } from "../../../client/wire/etcd.js";
-import type { Span } from "../../../client/wire/keys.js";
-import type { Pair } from "../../../core/kv/model.js";
-import { textOf } from "../../../terminal/output/text.js";
-import { isSame } from "../../common/revert/differences.js";
-import { currentPages } from "../../common/revert/plan.js";
-import { CallerPort } from "../../common/revert-port.js";
-import { type Earlier, keysOf } from "./plan.js";
+import type { Caller } from "../../../client/calls/caller.ts";
+import { hasCode } from "../../../client/checks.ts";
+import { readPages } from "../../../client/store/reads.ts";
+import type { KeyValue } from "../../../client/wire/etcd.ts";
+import type { Span } from "../../../client/wire/keys.ts";
+import type { Pair } from "../../../core/kv/model.ts";
+import { textOf } from "../../../terminal/output/text.ts";
+import { isSame } from "../../common/revert/differences.ts";
+import { currentPages } from "../../common/revert/plan.ts";
+import { CallerPort } from "../../common/revert-port.ts";
+import { type Earlier, keysOf } from "./plan.ts";
 
 /** The keys of `span` as the archive has them at `revision`, which the cluster must have reached. */
 export type Archived = { readonly state: Earlier; readonly span: Required<Span>; readonly revision: number };

@@ -1,12 +1,12 @@
 /** Plans a revert to a state of the archive. It writes nothing. */
-import { present } from "../../../base/assert.js";
-import { compareBytes } from "../../../base/compare-bytes.js";
-import type { Caller } from "../../../client/calls/caller.js";
-import { Lease } from "../../../client/wire/etcd.js";
-import type { KvStore } from "../../../core/kv/kv-store.js";
-import { inGroups } from "../../common/in-groups.js";
-import { type Plan, type PlanOptions, planRevert, type Step } from "../../common/revert/plan.js";
-import type { Entry, Span, StorePort } from "../../common/revert/port.js";
+import { present } from "../../../base/assert.ts";
+import { compareBytes } from "../../../base/compare-bytes.ts";
+import type { Caller } from "../../../client/calls/caller.ts";
+import { Lease } from "../../../client/wire/etcd.ts";
+import type { KvStore } from "../../../core/kv/kv-store.ts";
+import { inGroups } from "../../common/in-groups.ts";
+import { type Plan, type PlanOptions, planRevert, type Step } from "../../common/revert/plan.ts";
+import type { Entry, Span, StorePort } from "../../common/revert/port.ts";
 
 /** Calls at a time, when asking whether leases live. */
 const LEASE_CALLS_MAX = 32;

@@ -1,16 +1,16 @@
 /** Writes archives of a made-up history, with the objects where a test wants them. Revision N is written in second N. */
 import { createHash } from "node:crypto";
-import { EMPTY_BYTES } from "../../../base/bytes.js";
-import { encodeFields } from "../../../core/etcd-file/fields.js";
-import type { KvStore } from "../../../core/kv/kv-store.js";
-import { leaseId, NO_LEASE, type Pair, revision } from "../../../core/kv/model.js";
-import { Store } from "../../../core/kv/store.js";
-import type { Bucket } from "../bucket/open.js";
-import type { Encrypt } from "../format/encryption.js";
-import { type Extent, HEAD, manifestName, partName, pieceName, timelineName } from "../format/names.js";
-import { type Content, encodeObject, type Header } from "../format/object.js";
-import { beginDigest, encodePart, endDigest, FIRST_DIGEST, frameEvents, type Mark } from "../format/part.js";
-import { snapshotOf } from "../read/extract.js";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
+import { encodeFields } from "../../../core/etcd-file/fields.ts";
+import type { KvStore } from "../../../core/kv/kv-store.ts";
+import { leaseId, NO_LEASE, type Pair, revision } from "../../../core/kv/model.ts";
+import { Store } from "../../../core/kv/store.ts";
+import type { Bucket } from "../bucket/open.ts";
+import type { Encrypt } from "../format/encryption.ts";
+import { type Extent, HEAD, manifestName, partName, pieceName, timelineName } from "../format/names.ts";
+import { type Content, encodeObject, type Header } from "../format/object.ts";
+import { beginDigest, encodePart, endDigest, FIRST_DIGEST, frameEvents, type Mark } from "../format/part.ts";
+import { snapshotOf } from "../read/extract.ts";
 
 const START_MS = Date.UTC(2026, 2, 1);
 const REVISION_LAST = 60;

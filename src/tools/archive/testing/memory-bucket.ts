@@ -1,4 +1,4 @@
-import type { Bucket, StoredObject } from "../bucket/bucket.js";
+import type { Bucket, StoredObject } from "../bucket/bucket.ts";
 
 /** Its objects can be changed without a disk. Its pages are short, so that small archives have several. */
 export class MemoryBucket implements Bucket {

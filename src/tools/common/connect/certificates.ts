@@ -1,11 +1,11 @@
 /** The files of --cacert, --cert and --key. A command keeps their paths, so that renewed files need no restart. */
 
-import type { TlsOptions } from "../../../client/api.js";
-import { badArgument, reasonOf } from "../../../terminal/errors.js";
-import { readKeyText } from "../../../terminal/input/file.js";
-import { readPath } from "../../../terminal/input/path.js";
-import { isRereadable } from "../../../terminal/input/rereadable.js";
-import type { Given, Lookup } from "./lookup.js";
+import type { TlsOptions } from "../../../client/api.ts";
+import { badArgument, reasonOf } from "../../../terminal/errors.ts";
+import { readKeyText } from "../../../terminal/input/file.ts";
+import { readPath } from "../../../terminal/input/path.ts";
+import { isRereadable } from "../../../terminal/input/rereadable.ts";
+import type { Given, Lookup } from "./lookup.ts";
 
 type Certificates = Pick<TlsOptions, "ca" | "cert" | "key">;
 

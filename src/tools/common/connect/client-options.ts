@@ -3,13 +3,13 @@
  * It must never look for local servers if the user has named any, nor prefer a secret that it has found to a proof that it was given.
  */
 
-import type { OperatorSecret } from "../../../main/settings/operator-secret.js";
-import { type Flags, textFlag, variable } from "../../../terminal/flags.js";
-import { warn } from "../../../terminal/output/print.js";
-import type { AdminOptions } from "../admin-client.js";
-import { readContexts } from "./contexts.js";
-import { DEFAULT_CLIENT_PORT, DEFAULT_DATA_DIR, endpointsOfUp, findLocalServers } from "./local-cluster.js";
-import { type ConnectionOptions, connectionOptions, flagLookup, type Given, settingLookup } from "./options.js";
+import type { OperatorSecret } from "../../../main/settings/operator-secret.ts";
+import { type Flags, textFlag, variable } from "../../../terminal/flags.ts";
+import { warn } from "../../../terminal/output/print.ts";
+import type { AdminOptions } from "../admin-client.ts";
+import { readContexts } from "./contexts.ts";
+import { DEFAULT_CLIENT_PORT, DEFAULT_DATA_DIR, endpointsOfUp, findLocalServers } from "./local-cluster.ts";
+import { type ConnectionOptions, connectionOptions, flagLookup, type Given, settingLookup } from "./options.ts";
 
 /** The connection of a command that calls the Admin service. */
 export type OperatorOptions = ConnectionOptions & AdminOptions;
@@ -74,11 +74,11 @@ async function nearbyServers(flags: Flags): Promise<Given | undefined> {
   if (!isChosen || readContexts(process.env).current === undefined) {
     return listed;
   }
-  const { readUpFile, stillRunning } = await import("../../up/state.js");
+  const { readUpFile, stillRunning } = await import("../../up/state.ts");
   const { up, servers } = stillRunning(readUpFile(DEFAULT_DATA_DIR));
   return up !== undefined || servers.length > 0 ? listed : undefined;
 }
 
-function secrets(): Promise<typeof import("../../../main/settings/operator-secret.js")> {
-  return import("../../../main/settings/operator-secret.js");
+function secrets(): Promise<typeof import("../../../main/settings/operator-secret.ts")> {
+  return import("../../../main/settings/operator-secret.ts");
 }

@@ -1,13 +1,13 @@
 /** The file of named clusters: `~/.config/synod/contexts.json`. It must never hold a password. */
 
 import { dirname, join } from "node:path";
-import { decodeFile } from "../../../base/encoding.js";
-import { shellWord } from "../../../terminal/as-typed.js";
-import { badArgument, CliError, fileFailure, readingHint, reasonOf, refusal } from "../../../terminal/errors.js";
-import { type Environment, variable } from "../../../terminal/flags.js";
-import { readInput } from "../../../terminal/input/file.js";
-import { homeDirectory } from "../../../terminal/input/path.js";
-import { writeWholeSync } from "../../../terminal/output/whole-file.js";
+import { decodeFile } from "../../../base/encoding.ts";
+import { shellWord } from "../../../terminal/as-typed.ts";
+import { badArgument, CliError, fileFailure, readingHint, reasonOf, refusal } from "../../../terminal/errors.ts";
+import { type Environment, variable } from "../../../terminal/flags.ts";
+import { readInput } from "../../../terminal/input/file.ts";
+import { homeDirectory } from "../../../terminal/input/path.ts";
+import { writeWholeSync } from "../../../terminal/output/whole-file.ts";
 
 const { existsSync, mkdirSync, rmdirSync } = process.getBuiltinModule("node:fs");
 

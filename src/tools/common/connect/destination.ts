@@ -1,14 +1,14 @@
 /** The second store of a command that uses two. */
-import { splitAddress } from "../../../base/address.js";
-import { isHandshakeRefused } from "../../../client/calls/call-error.js";
-import { Caller } from "../../../client/calls/caller.js";
-import { StoreError } from "../../../client/error.js";
-import { Lease } from "../../../client/wire/etcd.js";
-import { CliError } from "../../../terminal/errors.js";
-import type { Job } from "../job.js";
-import { explainRequest, hintsWith } from "./failures.js";
-import { type ConnectionOptions, connectionOptions, flagLookup, type Lookup } from "./options.js";
-import { isClusterRefusal } from "./refusals.js";
+import { splitAddress } from "../../../base/address.ts";
+import { isHandshakeRefused } from "../../../client/calls/call-error.ts";
+import { Caller } from "../../../client/calls/caller.ts";
+import { StoreError } from "../../../client/error.ts";
+import { Lease } from "../../../client/wire/etcd.ts";
+import { CliError } from "../../../terminal/errors.ts";
+import type { Job } from "../job.ts";
+import { explainRequest, hintsWith } from "./failures.ts";
+import { type ConnectionOptions, connectionOptions, flagLookup, type Lookup } from "./options.ts";
+import { isClusterRefusal } from "./refusals.ts";
 
 const PROBE_TTL_SECONDS = 60;
 

@@ -1,10 +1,10 @@
 /** `--discovery-srv`, by etcdctl's rules. It must never fall back to the default address, which may be another cluster's. */
-import { asksForTls } from "../../../base/address.js";
-import type { TlsOptions } from "../../../client/api.js";
-import { type CliError, reasonOf, refusal } from "../../../terminal/errors.js";
-import { warn } from "../../../terminal/output/print.js";
-import type { Given, Lookup } from "./lookup.js";
-import { srvUrls } from "./srv-records.js";
+import { asksForTls } from "../../../base/address.ts";
+import type { TlsOptions } from "../../../client/api.ts";
+import { type CliError, reasonOf, refusal } from "../../../terminal/errors.ts";
+import { warn } from "../../../terminal/output/print.ts";
+import type { Given, Lookup } from "./lookup.ts";
+import { srvUrls } from "./srv-records.ts";
 
 type Found = { readonly endpoints: Given; readonly tls?: TlsOptions };
 

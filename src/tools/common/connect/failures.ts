@@ -10,16 +10,16 @@ import {
   REQUEST_TOO_LARGE,
   type ServerCode,
   UNUSABLE_TLS,
-} from "../../../client/calls/call-error.js";
-import { Denial, formOf, PASS_LOGIN } from "../../../client/calls/denial.js";
-import { LOOKING_UP } from "../../../client/calls/line.js";
-import { OTHER_CLUSTER } from "../../../client/calls/own-cluster.js";
-import type { StoreError, StoreErrorCode } from "../../../client/error.js";
-import { FIRST_KEY } from "../../../client/wire/keys.js";
-import { CLOSED_EARLY, REFUSED } from "../../../grpc/tls/reasons.js";
-import { asTyped, shellWord } from "../../../terminal/as-typed.js";
-import { CliError, EXIT } from "../../../terminal/errors.js";
-import { printable, textOf } from "../../../terminal/output/text.js";
+} from "../../../client/calls/call-error.ts";
+import { Denial, formOf, PASS_LOGIN } from "../../../client/calls/denial.ts";
+import { LOOKING_UP } from "../../../client/calls/line.ts";
+import { OTHER_CLUSTER } from "../../../client/calls/own-cluster.ts";
+import type { StoreError, StoreErrorCode } from "../../../client/error.ts";
+import { FIRST_KEY } from "../../../client/wire/keys.ts";
+import { CLOSED_EARLY, REFUSED } from "../../../grpc/tls/reasons.ts";
+import { asTyped, shellWord } from "../../../terminal/as-typed.ts";
+import { CliError, EXIT } from "../../../terminal/errors.ts";
+import { printable, textOf } from "../../../terminal/output/text.ts";
 
 /** Remedies by the code of the cause, else of the server, else of the client. The first match counts. Undefined: the message has the remedy. */
 export type Hints = {

@@ -1,9 +1,9 @@
 /** The flags that a printed command gets from the running one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Environment, Flags } from "../../../terminal/flags.js";
-import { flagsAgain } from "./flags-again.js";
-import { flagLookup, settingLookup } from "./options.js";
+import type { Environment, Flags } from "../../../terminal/flags.ts";
+import { flagsAgain } from "./flags-again.ts";
+import { flagLookup, settingLookup } from "./options.ts";
 
 const again = (flags: Flags, environment: Environment = {}): string =>
   flagsAgain(settingLookup({ endpoints: ["a:1", "b:2"], ...flags }, environment), environment).replace(" --endpoints=a:1,b:2", "");

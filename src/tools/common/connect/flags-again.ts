@@ -1,8 +1,8 @@
 /** Makes a printed command reach the servers of the running one. It must never print a password or a token. */
-import { shellWord } from "../../../terminal/as-typed.js";
-import { type Environment, variable } from "../../../terminal/flags.js";
-import type { Lookup } from "./lookup.js";
-import { splitUser } from "./options.js";
+import { shellWord } from "../../../terminal/as-typed.ts";
+import { type Environment, variable } from "../../../terminal/flags.ts";
+import type { Lookup } from "./lookup.ts";
+import { splitUser } from "./options.ts";
 
 const SERVERS = ["endpoints", "discovery-srv", "discovery-srv-name", "insecure-discovery"];
 const TLS = ["cacert", "cert", "key", "insecure-transport", "insecure-skip-tls-verify"];

@@ -5,11 +5,11 @@
 
 import { once } from "node:events";
 import { createConnection } from "node:net";
-import { Caller } from "../../../client/calls/caller.js";
-import { type CallerOptions, dialled } from "../../../client/calls/settings.js";
-import { Cluster } from "../../../client/wire/etcd.js";
-import { readInput } from "../../../terminal/input/file.js";
-import type { Given } from "./options.js";
+import { Caller } from "../../../client/calls/caller.ts";
+import { type CallerOptions, dialled } from "../../../client/calls/settings.ts";
+import { Cluster } from "../../../client/wire/etcd.ts";
+import { readInput } from "../../../terminal/input/file.ts";
+import type { Given } from "./options.ts";
 
 /** The data directory of `synod up`. */
 export const DEFAULT_DATA_DIR = "./synod-data";

@@ -3,12 +3,12 @@
  * certificates or the user of the current context for servers that were named elsewhere.
  */
 
-import { asksForTls, parseAddress, splitAddresses } from "../../../base/address.js";
-import { parseDuration } from "../../../base/quantities.js";
-import type { TlsOptions } from "../../../client/api.js";
-import { type CallerOptions, DEFAULT_DIAL_TIMEOUT_MS, DEFAULT_TIMEOUT_MS, SILENCE_MS_MIN } from "../../../client/calls/settings.js";
-import type { StoreError } from "../../../client/error.js";
-import { badArgument } from "../../../terminal/errors.js";
+import { asksForTls, parseAddress, splitAddresses } from "../../../base/address.ts";
+import { parseDuration } from "../../../base/quantities.ts";
+import type { TlsOptions } from "../../../client/api.ts";
+import { type CallerOptions, DEFAULT_DIAL_TIMEOUT_MS, DEFAULT_TIMEOUT_MS, SILENCE_MS_MIN } from "../../../client/calls/settings.ts";
+import type { StoreError } from "../../../client/error.ts";
+import { badArgument } from "../../../terminal/errors.ts";
 import {
   camelCase,
   type Environment,
@@ -18,14 +18,14 @@ import {
   textFlag,
   variable,
   wholeNumber,
-} from "../../../terminal/flags.js";
-import { note, warn } from "../../../terminal/output/print.js";
-import { printable } from "../../../terminal/output/text.js";
-import { readPassword } from "../../../terminal/stdin.js";
-import { openCertificates } from "./certificates.js";
-import { CONTEXT_SETTINGS, type Context, contextNamed, readContexts } from "./contexts.js";
-import { discover } from "./discovery.js";
-import type { Given, Lookup } from "./lookup.js";
+} from "../../../terminal/flags.ts";
+import { note, warn } from "../../../terminal/output/print.ts";
+import { printable } from "../../../terminal/output/text.ts";
+import { readPassword } from "../../../terminal/stdin.ts";
+import { openCertificates } from "./certificates.ts";
+import { CONTEXT_SETTINGS, type Context, contextNamed, readContexts } from "./contexts.ts";
+import { discover } from "./discovery.ts";
+import type { Given, Lookup } from "./lookup.ts";
 
 /** The flags of every command that talks to servers. All but --context are etcdctl's. */
 export const CONNECTION_FLAGS = {

@@ -1,6 +1,6 @@
 /** Tells servers that do not let a command in from servers that are away. Waiting mends only the second. */
-import { hasServerCode, isHandshakeRefused } from "../../../client/calls/call-error.js";
-import { hasCode, isRefusedByAll } from "../../../client/checks.js";
+import { hasServerCode, isHandshakeRefused } from "../../../client/calls/call-error.ts";
+import { hasCode, isRefusedByAll } from "../../../client/checks.ts";
 
 /** Whether the cluster refuses this caller or this call, so that a repeat would fail in the same way. */
 export function isClusterRefusal(error: unknown): boolean {

@@ -4,21 +4,21 @@
  */
 import { equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import { barAt, refusalOfSecrets, refusalWithoutUsers } from "../../../api/rpc/access.js";
-import { tooLongRead } from "../../../api/rpc/long/too-long.js";
-import * as etcd from "../../../api/rpc/terms/etcd-errors.js";
-import type { Failure } from "../../../api/rpc/terms/failure.js";
-import * as own from "../../../api/rpc/terms/synod-errors.js";
-import { present } from "../../../base/assert.js";
-import { fromCallStatus, type ServerCode, serverCodeOf } from "../../../client/calls/call-error.js";
-import type { StoreError } from "../../../client/error.js";
-import { kvError } from "../../../core/kv/error.js";
-import { StoreError as ServerError } from "../../../core/server/terms/store-error.js";
-import { type Caller, callerOf } from "../../../grpc/terms/caller.js";
-import type { Rejection } from "../../../grpc/terms/service.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { kinshipText } from "../../../paxos/terms/kinship.js";
-import { explain } from "./synod-failures.js";
+import { barAt, refusalOfSecrets, refusalWithoutUsers } from "../../../api/rpc/access.ts";
+import { tooLongRead } from "../../../api/rpc/long/too-long.ts";
+import * as etcd from "../../../api/rpc/terms/etcd-errors.ts";
+import type { Failure } from "../../../api/rpc/terms/failure.ts";
+import * as own from "../../../api/rpc/terms/synod-errors.ts";
+import { present } from "../../../base/assert.ts";
+import { fromCallStatus, type ServerCode, serverCodeOf } from "../../../client/calls/call-error.ts";
+import type { StoreError } from "../../../client/error.ts";
+import { kvError } from "../../../core/kv/error.ts";
+import { StoreError as ServerError } from "../../../core/server/terms/store-error.ts";
+import { type Caller, callerOf } from "../../../grpc/terms/caller.ts";
+import type { Rejection } from "../../../grpc/terms/service.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import { kinshipText } from "../../../paxos/terms/kinship.ts";
+import { explain } from "./synod-failures.ts";
 
 const STRANGER: Caller = callerOf({ remoteAddress: "10.0.0.9", remotePort: 1 } as never);
 const FLAWED: Caller = { ...STRANGER, isEncrypted: true, flaw: "has expired" };

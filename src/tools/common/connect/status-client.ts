@@ -3,12 +3,12 @@
  * quorum, and a status is needed most without one. It must never let the secret cover up a wrong password.
  */
 
-import type { StatusResponse } from "../../../api/gen/admin_pb.js";
-import type { Refusal } from "../../../api/operator/gather.js";
-import { failedBy, hasServerCode } from "../../../client/calls/call-error.js";
-import { StoreError } from "../../../client/error.js";
-import { REFUSED } from "../../../grpc/tls/reasons.js";
-import { AdminClient, type AdminOptions, bySpareSecret, isCallerRefused } from "../admin-client.js";
+import type { StatusResponse } from "../../../api/gen/admin_pb.ts";
+import type { Refusal } from "../../../api/operator/gather.ts";
+import { failedBy, hasServerCode } from "../../../client/calls/call-error.ts";
+import { StoreError } from "../../../client/error.ts";
+import { REFUSED } from "../../../grpc/tls/reasons.ts";
+import { AdminClient, type AdminOptions, bySpareSecret, isCallerRefused } from "../admin-client.ts";
 
 export class StatusClient {
   private readonly options: AdminOptions;

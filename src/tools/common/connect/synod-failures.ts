@@ -1,12 +1,12 @@
 /** Words failures for users of `synod`, with remedies that only Synod has. It must never suggest `synod recover`. */
-import { causeCodesOf, isHandshakeRefused, isLeftBehind } from "../../../client/calls/call-error.js";
-import { messageOf } from "../../../client/checks.js";
-import { StoreError, type StoreErrorCode } from "../../../client/error.js";
-import { TOO_SLOW } from "../../../grpc/client.js";
-import { REFUSED } from "../../../grpc/tls/reasons.js";
-import { SettingError } from "../../../main/settings/raw-settings.js";
-import { badArgument, CliError, EXIT } from "../../../terminal/errors.js";
-import { explainRequest, HINTS, type Hints } from "./failures.js";
+import { causeCodesOf, isHandshakeRefused, isLeftBehind } from "../../../client/calls/call-error.ts";
+import { messageOf } from "../../../client/checks.ts";
+import { StoreError, type StoreErrorCode } from "../../../client/error.ts";
+import { TOO_SLOW } from "../../../grpc/client.ts";
+import { REFUSED } from "../../../grpc/tls/reasons.ts";
+import { SettingError } from "../../../main/settings/raw-settings.ts";
+import { badArgument, CliError, EXIT } from "../../../terminal/errors.ts";
+import { explainRequest, HINTS, type Hints } from "./failures.ts";
 
 const SYNOD_HINTS: Hints = {
   byCause: [...HINTS.byCause, [REFUSED.otherSecret, "--secret-file FILE\nwith a copy of the secret file of a server"]],

@@ -1,7 +1,7 @@
 /** The authorities that Go, and so etcdctl, trusts on Linux. Node brings its own list, and reads none of these. */
 
-import { PEM_CERTIFICATE } from "../../../grpc/tls/chain.js";
-import { readKeyText } from "../../../terminal/input/file.js";
+import { PEM_CERTIFICATE } from "../../../grpc/tls/chain.ts";
+import { readKeyText } from "../../../terminal/input/file.ts";
 
 const { readdirSync } = process.getBuiltinModule("node:fs");
 

@@ -1,8 +1,8 @@
 /** Which failures of a read `whileAlive` waits out. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StoreError } from "../../../client/error.js";
-import { type Source, whileAlive } from "./cluster.js";
+import { StoreError } from "../../../client/error.ts";
+import { type Source, whileAlive } from "./cluster.ts";
 
 const SILENCE = new StoreError("no answer", { code: "timeout" }, { ending: "given-up" });
 const GIVEN_UP = new StoreError("request timed out", { code: "unavailable" }, { ending: "answered" });

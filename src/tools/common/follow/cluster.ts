@@ -1,6 +1,6 @@
 /** The port through which the archiver and the exact mirror see a cluster. Nothing here writes. Calls reject with a `StoreError`. */
-import { hasCode } from "../../../client/checks.js";
-import type { CallStatus } from "../../../grpc/channel.js";
+import { hasCode } from "../../../client/checks.ts";
+import type { CallStatus } from "../../../grpc/channel.ts";
 
 /** `clusterId` has 16 hexadecimal digits. */
 export type Position = { readonly clusterId: string; readonly revision: number };

@@ -1,12 +1,12 @@
 /** `changes` after a response that is too large. A store sends that error only at 2 GiB, so a stand-in for its connection does it here. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Caller } from "../../../client/calls/caller.js";
-import { Event } from "../../../client/wire/etcd.js";
-import { decode, encode, type Method, message } from "../../../client/wire/protobuf.js";
-import type { ClientStreamEvents } from "../../../grpc/channel.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { etcdCluster } from "./etcd-cluster.js";
+import type { Caller } from "../../../client/calls/caller.ts";
+import { Event } from "../../../client/wire/etcd.ts";
+import { decode, encode, type Method, message } from "../../../client/wire/protobuf.ts";
+import type { ClientStreamEvents } from "../../../grpc/channel.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import { etcdCluster } from "./etcd-cluster.ts";
 
 const Request = message({ create: [1, message({ startRevision: [3, "number"], fragment: [8, "bool"] })] });
 const Response = message({ fragment: [7, "bool"], events: [11, Event, "repeated"] });

@@ -1,17 +1,17 @@
 /** A `SourceCluster` by etcd's API. */
-import { codeOfText } from "../../../client/calls/call-error.js";
-import type { Caller } from "../../../client/calls/caller.js";
-import type { Connection } from "../../../client/calls/connection.js";
-import { readStream, readUndecoded, type StreamOptions } from "../../../client/calls/read-stream.js";
-import { NEEDS_LEADER } from "../../../client/calls/session.js";
-import { Turnstile } from "../../../client/calls/turnstile.js";
-import { hasCode } from "../../../client/checks.js";
-import { StoreError } from "../../../client/error.js";
-import { NEVER } from "../../../client/waiting.js";
-import { header, KeyValue, KV, Lease } from "../../../client/wire/etcd.js";
-import { FIRST_KEY } from "../../../client/wire/keys.js";
-import { type Decoded, decode, type Init, message, method } from "../../../client/wire/protobuf.js";
-import { Authentication } from "../wire.js";
+import { codeOfText } from "../../../client/calls/call-error.ts";
+import type { Caller } from "../../../client/calls/caller.ts";
+import type { Connection } from "../../../client/calls/connection.ts";
+import { readStream, readUndecoded, type StreamOptions } from "../../../client/calls/read-stream.ts";
+import { NEEDS_LEADER } from "../../../client/calls/session.ts";
+import { Turnstile } from "../../../client/calls/turnstile.ts";
+import { hasCode } from "../../../client/checks.ts";
+import { StoreError } from "../../../client/error.ts";
+import { NEVER } from "../../../client/waiting.ts";
+import { header, KeyValue, KV, Lease } from "../../../client/wire/etcd.ts";
+import { FIRST_KEY } from "../../../client/wire/keys.ts";
+import { type Decoded, decode, type Init, message, method } from "../../../client/wire/protobuf.ts";
+import { Authentication } from "../wire.ts";
 import {
   Compacted,
   LEASE_CALLS_MAX,
@@ -21,8 +21,8 @@ import {
   type SourceCluster,
   UNKNOWN_USERS,
   usersVersion,
-} from "./cluster.js";
-import { ResponseSlicer } from "./response-slices.js";
+} from "./cluster.ts";
+import { ResponseSlicer } from "./response-slices.ts";
 
 /** Its events stay encoded. With `fragment`, a server splits a large response into several messages. */
 const WATCH = method(

@@ -1,8 +1,8 @@
 /** The metrics of a command that keeps running, in the text format of Prometheus. */
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
-import { splitAddress } from "../../../base/address.js";
-import { badArgument, reasonOf } from "../../../terminal/errors.js";
+import { splitAddress } from "../../../base/address.ts";
+import { badArgument, reasonOf } from "../../../terminal/errors.ts";
 
 /** Serves /metrics at `address`, which is HOST:PORT, or :PORT for all interfaces. The caller closes the server. */
 export async function serveMetrics(address: string, page: () => string): Promise<Server> {

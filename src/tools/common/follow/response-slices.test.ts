@@ -1,9 +1,9 @@
 /** `ResponseSlicer` on drawn streams of responses, cut into drawn pieces. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nextInt, seedPrng } from "../../../base/prng.js";
-import { decode, encode, message } from "../../../client/wire/protobuf.js";
-import { ResponseSlicer, SLICE_BYTES } from "./response-slices.js";
+import { nextInt, seedPrng } from "../../../base/prng.ts";
+import { decode, encode, message } from "../../../client/wire/protobuf.ts";
+import { ResponseSlicer, SLICE_BYTES } from "./response-slices.ts";
 
 const Response = message({ id: [2, "number"], events: [11, "bytes", "repeated"] });
 const EVENT_BYTES_MAX = 3 * SLICE_BYTES;

@@ -2,9 +2,9 @@
  * Cuts the responses of a gRPC stream at the ends of their fields, as their bytes arrive. Each slice is a message of the response's type
  * with some of its fields. So a response of a gigabyte takes no more memory than its largest field.
  */
-import { MalformedBytes } from "../../../base/bytes.js";
-import { FieldReader } from "../../../base/field-reader.js";
-import { MESSAGE_PREFIX_BYTES } from "../../../base/message-prefix.js";
+import { MalformedBytes } from "../../../base/bytes.ts";
+import { FieldReader } from "../../../base/field-reader.ts";
+import { MESSAGE_PREFIX_BYTES } from "../../../base/message-prefix.ts";
 
 /** A response up to this size is one slice. */
 export const SLICE_BYTES = 64 * 1024;

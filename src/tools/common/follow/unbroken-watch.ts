@@ -1,7 +1,7 @@
 /** A watch of all keys at one server. It fails rather than skip a revision, and tells when it hangs. */
-import { StoreError } from "../../../client/error.js";
-import type { Clock } from "../../../client/runtime.js";
-import { Compacted, type RevisionSlice, type Source } from "./cluster.js";
+import { StoreError } from "../../../client/error.ts";
+import type { Clock } from "../../../client/runtime.ts";
+import { Compacted, type RevisionSlice, type Source } from "./cluster.ts";
 
 /** A watch that is behind is given up if its server sends no byte for this long. */
 const STALL_MS = 30_000;

@@ -1,8 +1,8 @@
 /** A command line as data. The parser, --help and the shells' completion all read these tables, so they cannot disagree. */
 
-import type { CliError } from "../../../terminal/errors.js";
-import type { Flags } from "../../../terminal/flags.js";
-import type { ConnectionOptions } from "../connect/options.js";
+import type { CliError } from "../../../terminal/errors.ts";
+import type { Flags } from "../../../terminal/flags.ts";
+import type { ConnectionOptions } from "../connect/options.ts";
 
 /** Terms as --help shows them, each with its description. A term with an empty description works, but is not listed. */
 export type Terms = Readonly<Record<string, string>>;

@@ -1,7 +1,7 @@
 /** The text of --help, made from the tables of command.ts. It must never list a hidden command or flag. */
-import { asTyped } from "../../../terminal/as-typed.js";
-import { type Command, type Group, ownFlags, type Program, type Terms } from "./command.js";
-import type { Found } from "./parse.js";
+import { asTyped } from "../../../terminal/as-typed.ts";
+import { type Command, type Group, ownFlags, type Program, type Terms } from "./command.ts";
+import type { Found } from "./parse.ts";
 
 /** The help of a program, a group or a command. */
 export function renderHelp(program: Program, { target, path }: Found): string {

@@ -2,10 +2,10 @@
  * Reads a command line by the tables of command.ts, with etcdctl's syntax: flags may stand anywhere, and a switch may be given as
  * `--name=false`. It must never run a command.
  */
-import { nearest, nearestCommand } from "../../../base/suggest.js";
-import { badArgument, type CliError } from "../../../terminal/errors.js";
-import { camelCase, parseSwitch } from "../../../terminal/flags.js";
-import { allFlags, type Command, commandsOf, type Group, type Input, type Program, type Terms } from "./command.js";
+import { nearest, nearestCommand } from "../../../base/suggest.ts";
+import { badArgument, type CliError } from "../../../terminal/errors.ts";
+import { camelCase, parseSwitch } from "../../../terminal/flags.ts";
+import { allFlags, type Command, commandsOf, type Group, type Input, type Program, type Terms } from "./command.ts";
 
 // An `import` would evaluate every lazy export of the module, which slows down each start.
 const { parseArgs } = process.getBuiltinModule("node:util");

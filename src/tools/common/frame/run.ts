@@ -1,20 +1,20 @@
 /** Runs a command line, and turns any failure into lines on stderr and an exit status. It must never hide the stack of a bug. */
 
-import { collectGarbage } from "../../../base/native.js";
-import { messageOf } from "../../../client/checks.js";
-import { StoreError } from "../../../client/error.js";
-import { trustByDefault } from "../../../grpc/tls/client.js";
-import { asTyped, nameProgram } from "../../../terminal/as-typed.js";
-import { CliError, EXIT, refusal, renderError } from "../../../terminal/errors.js";
-import { camelCase, type Flags, isSet, oneOf, textFlag, variable } from "../../../terminal/flags.js";
-import { startedWith } from "../../../terminal/inheritance.js";
-import { readPath } from "../../../terminal/input/path.js";
-import { guardStdout, writeStdout } from "../../../terminal/output/stdout.js";
-import { closeLostTerminals, ignoreStraySignals } from "../../../terminal/signals.js";
-import { systemAuthorities } from "../connect/system-authorities.js";
-import { allFlags, type Program, type Terms } from "./command.js";
-import { renderHelp } from "./help.js";
-import { checkArgs, findCommand, leadingFlags, parseWords, syntaxOf } from "./parse.js";
+import { collectGarbage } from "../../../base/native.ts";
+import { messageOf } from "../../../client/checks.ts";
+import { StoreError } from "../../../client/error.ts";
+import { trustByDefault } from "../../../grpc/tls/client.ts";
+import { asTyped, nameProgram } from "../../../terminal/as-typed.ts";
+import { CliError, EXIT, refusal, renderError } from "../../../terminal/errors.ts";
+import { camelCase, type Flags, isSet, oneOf, textFlag, variable } from "../../../terminal/flags.ts";
+import { startedWith } from "../../../terminal/inheritance.ts";
+import { readPath } from "../../../terminal/input/path.ts";
+import { guardStdout, writeStdout } from "../../../terminal/output/stdout.ts";
+import { closeLostTerminals, ignoreStraySignals } from "../../../terminal/signals.ts";
+import { systemAuthorities } from "../connect/system-authorities.ts";
+import { allFlags, type Program, type Terms } from "./command.ts";
+import { renderHelp } from "./help.ts";
+import { checkArgs, findCommand, leadingFlags, parseWords, syntaxOf } from "./parse.ts";
 
 /** A command that has used less is far from a collection, and saves its 10 ms. */
 const SMALL_HEAP_BYTES = 16 * 1024 * 1024;

@@ -4,9 +4,9 @@
  * here touches two keys. It must never say `linearizable` or `not-linearizable` of a history that it gave up on.
  */
 
-import { findContradiction } from "./contradiction.js";
-import type { Operation } from "./operation.js";
-import { DEFAULT_LIMITS, type SearchLimits, searchKey } from "./search.js";
+import { findContradiction } from "./contradiction.ts";
+import type { Operation } from "./operation.ts";
+import { DEFAULT_LIMITS, type SearchLimits, searchKey } from "./search.ts";
 
 /**
  * `contradiction`: the smallest set found of operations that no order explains, in order of their start. `gave-up`: no key was found

@@ -3,9 +3,9 @@
  * linearizable history bad. The remainder therefore proves the whole history wrong.
  */
 
-import { countUpTo } from "./lost-read.js";
-import type { Operation } from "./operation.js";
-import { DEFAULT_LIMITS, type SearchLimits, searchKey } from "./search.js";
+import { countUpTo } from "./lost-read.ts";
+import type { Operation } from "./operation.ts";
+import { DEFAULT_LIMITS, type SearchLimits, searchKey } from "./search.ts";
 
 /** The budget of one shrinking, in steps and operations visited: some seconds. When it is spent, the best result so far is used. */
 const WORK_MAX = 20_000_000;

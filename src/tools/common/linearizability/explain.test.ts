@@ -5,15 +5,15 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { seedPrng } from "../../../base/prng.js";
-import { checkHistory } from "./check.js";
-import { explain } from "./explain.js";
-import { formatOperation, type History, HistoryError, HistoryReader, LINE_CHARS_MAX } from "./history-format.js";
-import type { Input, Operation, Output } from "./operation.js";
-import { makeHistory } from "./testing/random-history.js";
-import { makeTimeScale } from "./time-scale.js";
-import { BARS_MAX, drawTimeline } from "./timeline.js";
-import { secondsText, valueText } from "./words.js";
+import { seedPrng } from "../../../base/prng.ts";
+import { checkHistory } from "./check.ts";
+import { explain } from "./explain.ts";
+import { formatOperation, type History, HistoryError, HistoryReader, LINE_CHARS_MAX } from "./history-format.ts";
+import type { Input, Operation, Output } from "./operation.ts";
+import { makeHistory } from "./testing/random-history.ts";
+import { makeTimeScale } from "./time-scale.ts";
+import { BARS_MAX, drawTimeline } from "./timeline.ts";
+import { secondsText, valueText } from "./words.ts";
 
 const TESTDATA = new URL("../../../../../src/tools/common/linearizability/testdata/", import.meta.url);
 

@@ -1,10 +1,10 @@
 /** Explains a contradiction in a sentence. It must say nothing that the history does not show. */
 
-import { joined } from "../../../base/quantities.js";
-import { cutAt } from "./contradiction.js";
-import type { Operation } from "./operation.js";
-import { DEFAULT_LIMITS, searchKey } from "./search.js";
-import { askedText, secondsText, valueText } from "./words.js";
+import { joined } from "../../../base/quantities.ts";
+import { cutAt } from "./contradiction.ts";
+import type { Operation } from "./operation.ts";
+import { DEFAULT_LIMITS, searchKey } from "./search.ts";
+import { askedText, secondsText, valueText } from "./words.ts";
 
 /** The most operations that a sentence names besides the accused one. More would be unreadable. */
 const NAMED_MAX = 4;

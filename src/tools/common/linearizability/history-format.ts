@@ -2,7 +2,7 @@
  * Histories as text, one operation a line in JSON; docs/internals/histories.md is the definition for users. Reading checks every field and
  * says what is wrong, where, and what to write instead. It must never guess: a wrong history gives a wrong verdict.
  */
-import type { Input, Operation, Outcome, Output } from "./operation.js";
+import type { Input, Operation, Outcome, Output } from "./operation.ts";
 
 /** Operations in one history; more do not fit into the memory of an ordinary process. */
 export const OPERATIONS_MAX = 2_000_000;

@@ -2,7 +2,7 @@
  * A quick check for the most common violation: a read of a value that no write can have left there.
  * Most bad histories have one, and then no order needs to be searched. It must never accuse a history that some order explains.
  */
-import { ABSENT, NONE, type Register } from "./register.js";
+import { ABSENT, NONE, type Register } from "./register.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 const ALWAYS = Number.NEGATIVE_INFINITY;

@@ -2,7 +2,7 @@
  * The states of a search that led nowhere, so that none is searched twice. A state is kept whole and compared whole: a hash
  * alone could take an open state for a dead one and call a good history bad. Its memory is bounded.
  */
-import { finalMix } from "../../../base/hash64.js";
+import { finalMix } from "../../../base/hash64.ts";
 
 const SLOTS_FIRST = 1024;
 const ARENA_WORDS_FIRST = 8192;

@@ -2,8 +2,8 @@
  * Prepares one key's history for the search. Values become small integers, each operation gets the value it needs and the one it writes,
  * and unanswered writes are grouped by their effect. It must never leave out anything that could change a verdict.
  */
-import { assert, unreachable } from "../../../base/assert.js";
-import type { Operation } from "./operation.js";
+import { assert, unreachable } from "../../../base/assert.ts";
+import type { Operation } from "./operation.ts";
 
 /** The value of a key that is not there; every register begins with it. */
 export const ABSENT = 0;

@@ -4,15 +4,15 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nextInt, type Prng, seedPrng } from "../../../base/prng.js";
-import { SLOW, sized } from "../../../base/testing/run-settings.js";
-import { checkHistory } from "./check.js";
-import { cutAt, findContradiction, forget } from "./contradiction.js";
-import { HashedSet, Memo } from "./memo.js";
-import type { Input, Operation, Output } from "./operation.js";
-import { DEFAULT_LIMITS, searchKey } from "./search.js";
-import { isLinearizable } from "./testing/brute-force.js";
-import { type HistoryShape, makeHistory, spoil } from "./testing/random-history.js";
+import { nextInt, type Prng, seedPrng } from "../../../base/prng.ts";
+import { SLOW, sized } from "../../../base/testing/run-settings.ts";
+import { checkHistory } from "./check.ts";
+import { cutAt, findContradiction, forget } from "./contradiction.ts";
+import { HashedSet, Memo } from "./memo.ts";
+import type { Input, Operation, Output } from "./operation.ts";
+import { DEFAULT_LIMITS, searchKey } from "./search.ts";
+import { isLinearizable } from "./testing/brute-force.ts";
+import { type HistoryShape, makeHistory, spoil } from "./testing/random-history.ts";
 
 const SEED = 20_240_817;
 

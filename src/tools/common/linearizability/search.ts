@@ -17,13 +17,13 @@
  * It must never call a history bad because a limit was reached.
  */
 
-import { finalMix } from "../../../base/hash64.js";
-import { EventList } from "./event-list.js";
-import { hasLostRead } from "./lost-read.js";
-import { HashedSet, Memo } from "./memo.js";
-import type { Operation } from "./operation.js";
-import { ABSENT, NONE, prepareRegister, type Register, type RegisterAccess, type UnknownKind } from "./register.js";
-import { rankByUrgency } from "./urgency.js";
+import { finalMix } from "../../../base/hash64.ts";
+import { EventList } from "./event-list.ts";
+import { hasLostRead } from "./lost-read.ts";
+import { HashedSet, Memo } from "./memo.ts";
+import type { Operation } from "./operation.ts";
+import { ABSENT, NONE, prepareRegister, type Register, type RegisterAccess, type UnknownKind } from "./register.ts";
+import { rankByUrgency } from "./urgency.ts";
 
 /** The limits of one search. A search that reaches one ends undecided. */
 export type SearchLimits = {

@@ -2,9 +2,9 @@
  * Draws a contradiction: clients are rows, operations are bars on a time axis, and the contradicting ones are coloured. The result is one
  * SVG file that follows the reader's light or dark theme. It must never load anything or include unescaped text from the history.
  */
-import type { Operation } from "./operation.js";
-import { makeTimeScale, type TimeScale } from "./time-scale.js";
-import { answerText, askedText, secondsText, valueText } from "./words.js";
+import type { Operation } from "./operation.ts";
+import { makeTimeScale, type TimeScale } from "./time-scale.ts";
+import { answerText, askedText, secondsText, valueText } from "./words.ts";
 
 /** Operations drawn, the contradiction's first, then those nearest to it. */
 export const BARS_MAX = 60;

@@ -2,7 +2,7 @@
  * The order in which a search tries the possible next writes. It never changes a verdict, only the speed: with many concurrent writes,
  * trying them in order of start can take hours.
  */
-import { NONE, type Register, UNSEEN } from "./register.js";
+import { NONE, type Register, UNSEEN } from "./register.ts";
 
 /**
  * Ranks the answered operations. Writes that are never read come first, since the next write covers them. The others follow by deadline:

@@ -1,5 +1,5 @@
 /** Operations of a history in words, for sentences, tables and drawings. It must never let a control character through. */
-import type { Input, Operation } from "./operation.js";
+import type { Input, Operation } from "./operation.ts";
 
 /** Longer values are cut: a person needs to tell them apart, not to read them. */
 const VALUE_CHARS_MAX = 40;

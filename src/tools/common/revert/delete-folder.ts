@@ -2,9 +2,9 @@
  * Deletes the keys that a preview has listed, but none that was written since. It is one transaction at any size, so no interruption
  * leaves half a folder, and the history shows one deletion to bring back.
  */
-import { partitionPoint } from "../../../base/arrays.js";
-import { compareBytes, equalBytes } from "../../../base/compare-bytes.js";
-import { keyAfter, type Pair, type Span, type Stop, type StorePort } from "./port.js";
+import { partitionPoint } from "../../../base/arrays.ts";
+import { compareBytes, equalBytes } from "../../../base/compare-bytes.ts";
+import { keyAfter, type Pair, type Span, type Stop, type StorePort } from "./port.ts";
 
 /** Each attempt learns of the keys that were written before it, so this many fail only beside a steady writer. */
 const ATTEMPTS_MAX = 20;

@@ -2,9 +2,9 @@
  * Watches for deletions while a revert is planned and written. A key that was created and deleted again compares like one that was never
  * touched, so no guard of a transaction can notice it.
  */
-import { byteString } from "../../../base/byte-string.js";
-import { messageOf } from "../../../base/errors.js";
-import type { Span, StorePort } from "./port.js";
+import { byteString } from "../../../base/byte-string.ts";
+import { messageOf } from "../../../base/errors.ts";
+import type { Span, StorePort } from "./port.ts";
 
 /** Without the watch, no key can be restored safely. A new plan gets a new watch. */
 export class WatchLost extends Error {

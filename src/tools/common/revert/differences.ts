@@ -1,6 +1,6 @@
 /** Compares two states of a range of keys, without holding more than a page of each. */
-import { compareBytes, equalBytes } from "../../../base/compare-bytes.js";
-import type { Entry } from "./port.js";
+import { compareBytes, equalBytes } from "../../../base/compare-bytes.ts";
+import type { Entry } from "./port.ts";
 
 /** Entries in the order of their keys. */
 export type Pages<T> = AsyncIterable<{ readonly pairs: readonly T[] }> | Iterable<{ readonly pairs: readonly T[] }>;

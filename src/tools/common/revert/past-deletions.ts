@@ -2,13 +2,13 @@
  * Finds the deletions of a folder in the store's history, and plans to bring back what one of them removed. It keeps no state of its own,
  * so any client finds the same ones, also after an interruption.
  */
-import { present } from "../../../base/assert.js";
-import { byteString } from "../../../base/byte-string.js";
-import { compareBytes } from "../../../base/compare-bytes.js";
-import type { Revisions } from "./deletions.js";
-import { differencesOf } from "./differences.js";
-import { currentPages, type Plan, type Step, sortSteps, stepOf } from "./plan.js";
-import { type Entry, type Heard, keyAfter, readRevision, type Span, type StorePort } from "./port.js";
+import { present } from "../../../base/assert.ts";
+import { byteString } from "../../../base/byte-string.ts";
+import { compareBytes } from "../../../base/compare-bytes.ts";
+import type { Revisions } from "./deletions.ts";
+import { differencesOf } from "./differences.ts";
+import { currentPages, type Plan, type Step, sortSteps, stepOf } from "./plan.ts";
+import { type Entry, type Heard, keyAfter, readRevision, type Span, type StorePort } from "./port.ts";
 
 /** Older deletions of several keys are forgotten, with their values. */
 const OFFERED_MAX = 10;

@@ -1,7 +1,7 @@
 /** Compares the keys of a running store with an earlier state, and lists the writes that bring that state back. It writes nothing. */
-import type { Deletions } from "./deletions.js";
-import { type Difference, differencesOf, type Pages } from "./differences.js";
-import { type Entry, keyAfter, type Page, type Pair, type RangeOptions, type Span, type StorePort } from "./port.js";
+import type { Deletions } from "./deletions.ts";
+import { type Difference, differencesOf, type Pages } from "./differences.ts";
+import { type Entry, keyAfter, type Page, type Pair, type RangeOptions, type Span, type StorePort } from "./port.ts";
 
 /** One write. */
 export type Step = {

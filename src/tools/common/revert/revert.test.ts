@@ -4,19 +4,19 @@
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { byteString } from "../../../base/byte-string.js";
-import { nextChance, nextInt, type Prng, seedPrng } from "../../../base/prng.js";
-import { SEED, sized } from "../../../base/testing/run-settings.js";
-import { leaseId } from "../../../core/kv/model.js";
-import { Store } from "../../../core/kv/store.js";
-import { bytes, run } from "../../../core/kv/testing/kit.js";
-import { deleteFolder, listFolder } from "./delete-folder.js";
-import { Deletions } from "./deletions.js";
-import { planBringBack, readPast } from "./past-deletions.js";
-import { type Plan, planRevert } from "./plan.js";
-import type { TxnAnswer } from "./port.js";
-import { TestPort } from "./testing/store-port.js";
-import { RevertWriter } from "./writer.js";
+import { byteString } from "../../../base/byte-string.ts";
+import { nextChance, nextInt, type Prng, seedPrng } from "../../../base/prng.ts";
+import { SEED, sized } from "../../../base/testing/run-settings.ts";
+import { leaseId } from "../../../core/kv/model.ts";
+import { Store } from "../../../core/kv/store.ts";
+import { bytes, run } from "../../../core/kv/testing/kit.ts";
+import { deleteFolder, listFolder } from "./delete-folder.ts";
+import { Deletions } from "./deletions.ts";
+import { planBringBack, readPast } from "./past-deletions.ts";
+import { type Plan, planRevert } from "./plan.ts";
+import type { TxnAnswer } from "./port.ts";
+import { TestPort } from "./testing/store-port.ts";
+import { RevertWriter } from "./writer.ts";
 
 const ROUNDS = sized({ short: 100, full: 1000 });
 const KEYS = 40;

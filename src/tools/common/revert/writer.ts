@@ -1,9 +1,9 @@
 /** Writes the steps of a revert in batches, each key guarded by the revision that the plan saw. It must never undo a write that came later. */
-import { BATCH_KEYS_MAX, batchesOf, TXN_BYTES_MAX } from "./batches.js";
-import type { Deletions } from "./deletions.js";
-import { isSame } from "./differences.js";
-import type { Step } from "./plan.js";
-import { type Entry, keyAfter, type Stop, type StorePort, spanOfKey, type TxnAnswer } from "./port.js";
+import { BATCH_KEYS_MAX, batchesOf, TXN_BYTES_MAX } from "./batches.ts";
+import type { Deletions } from "./deletions.ts";
+import { isSame } from "./differences.ts";
+import type { Step } from "./plan.ts";
+import { type Entry, keyAfter, type Stop, type StorePort, spanOfKey, type TxnAnswer } from "./port.ts";
 
 export type Outcome =
   | "reverted"

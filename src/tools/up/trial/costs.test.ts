@@ -1,8 +1,8 @@
 /** Tests the costs of faults with a scripted client. Times are milliseconds. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COSTS_MAX, Costs, type Impact } from "./costs.js";
-import { Latencies, PIECE_MS, PIECES_MAX } from "./latencies.js";
+import { COSTS_MAX, Costs, type Impact } from "./costs.ts";
+import { Latencies, PIECE_MS, PIECES_MAX } from "./latencies.ts";
 
 /** Costs with a client that had its last answer at 1000. */
 function writing(): Costs {

@@ -2,7 +2,7 @@
  * The cost of each fault: the gap between answered writes that began with it, and whether another server took over. It sees only the
  * writing client's answers, so it must never call a fault harmless while that client did not run.
  */
-import { millisText } from "../../../base/quantities.js";
+import { millisText } from "../../../base/quantities.ts";
 
 /** A gap is a fault's own if it begins within this time: a few answers may still be on their way. Milliseconds. */
 const OWN_MS = 300;

@@ -2,9 +2,9 @@
  * The faults that users can cause from the prompt of `synod up` and from the web page. Each has a condition, an action, a description and
  * an equivalent shell command.
  */
-import { joined } from "../../../base/quantities.js";
-import type { Cluster } from "../cluster.js";
-import { SLOW_DISK_MS } from "../faults.js";
+import { joined } from "../../../base/quantities.ts";
+import type { Cluster } from "../cluster.ts";
+import { SLOW_DISK_MS } from "../faults.ts";
 
 export type FaultKind = "kill" | "stop" | "start" | "pause" | "resume" | "cut-off" | "reconnect" | "slow-disk" | "restore-disk";
 

@@ -1,5 +1,5 @@
 /** The data of the page's latency chart: the slowest write of each 50 ms, for the last half minute. It must never grow beyond that. */
-import { MICROS_A_MILLI } from "../../../base/time.js";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
 
 /** Milliseconds. */
 export const PIECE_MS = 50;

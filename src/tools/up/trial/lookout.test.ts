@@ -1,9 +1,9 @@
 /** The lookout on a machine where answers take long. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { AdminClient } from "../../common/admin-client.js";
-import type { Cluster } from "../cluster.js";
-import { Lookout } from "./lookout.js";
+import type { AdminClient } from "../../common/admin-client.ts";
+import type { Cluster } from "../cluster.ts";
+import { Lookout } from "./lookout.ts";
 
 test("a slow coordinator is found, and keeps its place while it is late", async () => {
   const planned = { number: 1, clientAddress: "a:1", paxosAddress: "a:2" };

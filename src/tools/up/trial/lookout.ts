@@ -1,9 +1,9 @@
 /** Polls all servers for the coordinator and the members, for as long as that is needed. It waits for a slow server only to find the coordinator. */
 import { setTimeout as delay } from "node:timers/promises";
-import type { StatusResponse } from "../../../api/gen/admin_pb.js";
-import { membersOf, newestOf } from "../../../api/operator/members.js";
-import type { AdminClient } from "../../common/admin-client.js";
-import type { Cluster } from "../cluster.js";
+import type { StatusResponse } from "../../../api/gen/admin_pb.ts";
+import { membersOf, newestOf } from "../../../api/operator/members.ts";
+import type { AdminClient } from "../../common/admin-client.ts";
+import type { Cluster } from "../cluster.ts";
 
 const LOOK_EVERY_MS = 250;
 /** The wait for a status doubles while late answers hide the coordinator, and halves again. */

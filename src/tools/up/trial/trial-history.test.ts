@@ -1,10 +1,10 @@
 /** Tests the writing client's history: it finds lost writes, stays bounded, and can be checked by other tools. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkHistory } from "../../common/linearizability/check.js";
-import { HistoryReader } from "../../common/linearizability/history-format.js";
-import type { Operation } from "../../common/linearizability/operation.js";
-import { TrialHistory } from "./trial-history.js";
+import { checkHistory } from "../../common/linearizability/check.ts";
+import { HistoryReader } from "../../common/linearizability/history-format.ts";
+import type { Operation } from "../../common/linearizability/operation.ts";
+import { TrialHistory } from "./trial-history.ts";
 
 const common = { client: 0, server: 0, outcome: "ok" } as const;
 const put = (key: string, start: number, outcome: "ok" | "unknown" = "ok"): Operation => ({

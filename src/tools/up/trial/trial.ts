@@ -12,23 +12,23 @@ import {
   TrialHistoryRequestSchema,
   TrialHistoryResponseSchema,
   type TrialServerSchema,
-} from "../../../api/gen/trial_pb.js";
-import type { ApiError } from "../../../api/rpc/terms/synod-errors.js";
-import { messageOf } from "../../../base/errors.js";
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import { settingsOf } from "../../../client/calls/settings.js";
-import { GRPC_STATUS } from "../../../grpc/terms/status.js";
-import { asTyped } from "../../../terminal/as-typed.js";
-import { CliError } from "../../../terminal/errors.js";
-import { AdminClient, type AdminOptions } from "../../common/admin-client.js";
-import type { Cluster } from "../cluster.js";
-import { describeEnding, type Ending, type ServerProcess } from "../server-process.js";
-import { Costs, type Impact } from "./costs.js";
-import { FAULTS, type FaultKind, isFaultKind, REMEDIES, serversText } from "./fault-kinds.js";
-import { Latencies } from "./latencies.js";
-import { Lookout } from "./lookout.js";
-import { TrialHistory } from "./trial-history.js";
-import { Writer } from "./writer.js";
+} from "../../../api/gen/trial_pb.ts";
+import type { ApiError } from "../../../api/rpc/terms/synod-errors.ts";
+import { messageOf } from "../../../base/errors.ts";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import { settingsOf } from "../../../client/calls/settings.ts";
+import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import { asTyped } from "../../../terminal/as-typed.ts";
+import { CliError } from "../../../terminal/errors.ts";
+import { AdminClient, type AdminOptions } from "../../common/admin-client.ts";
+import type { Cluster } from "../cluster.ts";
+import { describeEnding, type Ending, type ServerProcess } from "../server-process.ts";
+import { Costs, type Impact } from "./costs.ts";
+import { FAULTS, type FaultKind, isFaultKind, REMEDIES, serversText } from "./fault-kinds.ts";
+import { Latencies } from "./latencies.ts";
+import { Lookout } from "./lookout.ts";
+import { TrialHistory } from "./trial-history.ts";
+import { Writer } from "./writer.ts";
 
 /** How long the client keeps writing after the page's last request. Milliseconds. */
 const WANTED_MS = 3000;

@@ -4,15 +4,15 @@
  */
 
 import { setTimeout as delay } from "node:timers/promises";
-import { MICROS_A_MILLI } from "../../../base/time.js";
-import { utf8Decode, utf8Encode } from "../../../base/utf8.js";
-import { Connection } from "../../../client/calls/connection.js";
-import type { Settings } from "../../../client/calls/settings.js";
-import { isPassing } from "../../../client/checks.js";
-import { StoreError } from "../../../client/error.js";
-import { KV } from "../../../client/wire/etcd.js";
-import type { Method } from "../../../client/wire/protobuf.js";
-import type { TrialHistory } from "./trial-history.js";
+import { MICROS_A_MILLI } from "../../../base/time.ts";
+import { utf8Decode, utf8Encode } from "../../../base/utf8.ts";
+import { Connection } from "../../../client/calls/connection.ts";
+import type { Settings } from "../../../client/calls/settings.ts";
+import { isPassing } from "../../../client/checks.ts";
+import { StoreError } from "../../../client/error.ts";
+import { KV } from "../../../client/wire/etcd.ts";
+import type { Method } from "../../../client/wire/protobuf.ts";
+import type { TrialHistory } from "./trial-history.ts";
 
 /** The prefix of the client's keys, which it removes again. */
 export const KEY_PREFIX = "synod-break-it/";

@@ -8,10 +8,10 @@ import { request as requestByTls } from "node:https";
 import { join } from "node:path";
 import type { ConnectionOptions } from "node:tls";
 import * as x509 from "@peculiar/x509";
-import { present } from "../../../../src/base/assert.js";
-import { temporaryFolder } from "../../../../src/base/testing/temporary-folder.js";
-import { finishCall, openCall } from "../../../support/http2-call.js";
-import { ca, hosts, leaf, pairOf, uses } from "../certificate-table.js";
+import { present } from "../../../../src/base/assert.ts";
+import { temporaryFolder } from "../../../../src/base/testing/temporary-folder.ts";
+import { finishCall, openCall } from "../../../support/http2-call.ts";
+import { ca, hosts, leaf, pairOf, uses } from "../certificate-table.ts";
 
 const folder = temporaryFolder();
 export const file = (name: string): string => join(folder, name);

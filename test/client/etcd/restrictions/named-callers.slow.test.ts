@@ -4,22 +4,22 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { present } from "../../../../src/base/assert.js";
-import { SILENT_LOGGER as log } from "../../../../src/core/server/terms/logger.js";
-import { MemoryFileSystem } from "../../../../src/main/adapters/memory-file-system.js";
-import { NodeRandom } from "../../../../src/main/adapters/node-random.js";
-import { assemble } from "../../../../src/main/assemble.js";
-import { openDisk } from "../../../../src/main/directory/disk.js";
-import { resolve } from "../../../../src/main/settings/sources/testing/resolve.js";
-import { StartupPort } from "../../../../src/main/startup-port.js";
-import { Credentials } from "../../../../src/main/tls/credentials.js";
-import { provideSelfSigned } from "../../../../src/main/tls/self-signed.js";
-import { findCommand, parseWords } from "../../../../src/tools/common/frame/parse.js";
-import { SYNOD } from "../../../../src/tools/programs/program.js";
-import { freePorts, SECRET } from "../../../support/processes.js";
-import { until } from "../../../support/wait.js";
-import { file, getsIn, isAlive } from "./callers.js";
-import { argumentsOf, ROWS, type Row } from "./table.js";
+import { present } from "../../../../src/base/assert.ts";
+import { SILENT_LOGGER as log } from "../../../../src/core/server/terms/logger.ts";
+import { MemoryFileSystem } from "../../../../src/main/adapters/memory-file-system.ts";
+import { NodeRandom } from "../../../../src/main/adapters/node-random.ts";
+import { assemble } from "../../../../src/main/assemble.ts";
+import { openDisk } from "../../../../src/main/directory/disk.ts";
+import { resolve } from "../../../../src/main/settings/sources/testing/resolve.ts";
+import { StartupPort } from "../../../../src/main/startup-port.ts";
+import { Credentials } from "../../../../src/main/tls/credentials.ts";
+import { provideSelfSigned } from "../../../../src/main/tls/self-signed.ts";
+import { findCommand, parseWords } from "../../../../src/tools/common/frame/parse.ts";
+import { SYNOD } from "../../../../src/tools/programs/program.ts";
+import { freePorts, SECRET } from "../../../support/processes.ts";
+import { until } from "../../../support/wait.ts";
+import { file, getsIn, isAlive } from "./callers.ts";
+import { argumentsOf, ROWS, type Row } from "./table.ts";
 
 const ADDRESSES = ["A", "B", "C", "P"];
 

@@ -1,6 +1,6 @@
 /** Every flag of etcd, classed by whether it limits which clients may call, or what an address serves. */
 import { writeFileSync } from "node:fs";
-import { file } from "./callers.js";
+import { file } from "./callers.ts";
 
 export type Row = {
   /** A, B and C in a URL stand for addresses. A row with a nested key goes into a file. */

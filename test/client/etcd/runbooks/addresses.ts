@@ -1,7 +1,7 @@
 /** Runbooks that spell a member's address in more than one way, or look for it in the list of members. */
 import { lookup } from "node:dns/promises";
 import { hostname } from "node:os";
-import type { Runbook } from "./play.js";
+import type { Runbook } from "./play.ts";
 
 /** Synod takes `localhost` for 127.0.0.1 without asking, so it would show nothing. This is another name of the loopback interface. */
 async function loopbackName(): Promise<{ readonly name: string; readonly address: string } | undefined> {

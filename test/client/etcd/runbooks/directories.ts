@@ -1,8 +1,8 @@
 /** Runbooks that look into the data directory, delete it, or replace it. */
 import assert from "node:assert/strict";
-import type { Host } from "../../../support/host.js";
-import { pem } from "../start/configurations.js";
-import type { Runbook } from "./play.js";
+import type { Host } from "../../../support/host.ts";
+import { pem } from "../start/configurations.ts";
+import type { Runbook } from "./play.ts";
 
 export const ALONE = "--initial-cluster n0=http://127.0.0.1:$P0";
 export const START = `etcd $N0 ${ALONE} --data-dir d`;

@@ -1,12 +1,12 @@
 // Only in a full run.
 /** Discovery by SRV records, with a name server of the test's own: one script on both stores, and Synod's answers to wrong records. */
 import assert from "node:assert/strict";
-import { type DnsServer, startDnsServer } from "../../../support/dns-server.js";
-import type { Host } from "../../../support/host.js";
-import { networkTest } from "../../../support/own-network.js";
-import { ending } from "../../../support/processes.js";
-import { until } from "../../../support/wait.js";
-import { IS_35, LACKS_ETCD_35, play, type StoreName } from "./play.js";
+import { type DnsServer, startDnsServer } from "../../../support/dns-server.ts";
+import type { Host } from "../../../support/host.ts";
+import { networkTest } from "../../../support/own-network.ts";
+import { ending } from "../../../support/processes.ts";
+import { until } from "../../../support/wait.ts";
+import { IS_35, LACKS_ETCD_35, play, type StoreName } from "./play.ts";
 
 const PLAIN = "_etcd-server._tcp.db.test";
 const SECURE = "_etcd-server-ssl._tcp.db.test";

@@ -2,9 +2,9 @@
 /** Unusual starts and calls that work on etcd, each played unchanged on both stores. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { askHttp } from "../../../support/http-ask.js";
-import { until } from "../../../support/wait.js";
-import { LACKS_ETCD_35, ONCE_EXPERIMENTAL, play, type Runbook } from "./play.js";
+import { askHttp } from "../../../support/http-ask.ts";
+import { until } from "../../../support/wait.ts";
+import { LACKS_ETCD_35, ONCE_EXPERIMENTAL, play, type Runbook } from "./play.ts";
 
 const ALONE = "--initial-cluster n0=http://127.0.0.1:$P0";
 

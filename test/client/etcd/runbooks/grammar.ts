@@ -1,6 +1,6 @@
 /** Runbooks whose flags stand in every place that etcdctl and etcdutl allow. */
 import assert from "node:assert/strict";
-import { IS_35, type Runbook } from "./play.js";
+import { IS_35, type Runbook } from "./play.ts";
 
 const ALONE = "--initial-cluster n0=http://127.0.0.1:$P0";
 const MEMBER = `--name n0 ${ALONE} --initial-advertise-peer-urls http://127.0.0.1:$P0`;

@@ -1,13 +1,13 @@
 /** Every way of restoring, on real servers: clients notice it by default, and only the operator keeps the revisions. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../../../src/base/testing/run-settings.js";
-import type { Client } from "../../../../src/client/index.js";
-import type { Host } from "../../../support/host.js";
-import { buildOf, RELEASES } from "../../../support/release.js";
-import { eventually, patient } from "../../library/faults/cast.js";
-import { ALONE, START, withSnapshot } from "./directories.js";
-import { LACKS_ETCD_35, play } from "./play.js";
+import { ONLY_IN_FULL } from "../../../../src/base/testing/run-settings.ts";
+import type { Client } from "../../../../src/client/index.ts";
+import type { Host } from "../../../support/host.ts";
+import { buildOf, RELEASES } from "../../../support/release.ts";
+import { eventually, patient } from "../../library/faults/cast.ts";
+import { ALONE, START, withSnapshot } from "./directories.ts";
+import { LACKS_ETCD_35, play } from "./play.ts";
 
 /** 0.8.0, the last release without the jump. */
 const before = await buildOf(RELEASES[8]);

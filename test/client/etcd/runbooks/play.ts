@@ -1,9 +1,9 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { etcdWithAllChecks, isRecent } from "../../../support/etcd.js";
-import { Host } from "../../../support/host.js";
-import { freePorts, ROOT } from "../../../support/processes.js";
+import { etcdWithAllChecks, isRecent } from "../../../support/etcd.ts";
+import { Host } from "../../../support/host.ts";
+import { freePorts, ROOT } from "../../../support/processes.ts";
 
 export type StoreName = "Synod" | "etcd";
 /** A script with its checks. It must pass on both stores. */

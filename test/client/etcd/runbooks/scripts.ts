@@ -1,6 +1,6 @@
 /** Runbooks that count on the habits of etcdctl. */
 import assert from "node:assert/strict";
-import { IS_35, ONCE_EXPERIMENTAL, type Runbook } from "./play.js";
+import { IS_35, ONCE_EXPERIMENTAL, type Runbook } from "./play.ts";
 
 const ALONE = "--initial-cluster n0=http://127.0.0.1:$P0";
 /** With --hex, etcdctl 3.5 misspells this field. Ours has both spellings, since scripts rely on each. */

@@ -9,13 +9,13 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { present } from "../../../../src/base/assert.js";
-import { openSocket } from "../../../../src/grpc/tls/client.js";
-import { REFUSED } from "../../../../src/grpc/tls/reasons.js";
-import { secretOf } from "../../../../src/grpc/tls/secret.js";
-import { etcdFlags, etcdWithAllChecks } from "../../../support/etcd.js";
-import { ending, freePorts, ROOT, runProgram, SECRET, SYNOD, spawnProgram } from "../../../support/processes.js";
-import { pause, until } from "../../../support/wait.js";
+import { present } from "../../../../src/base/assert.ts";
+import { openSocket } from "../../../../src/grpc/tls/client.ts";
+import { REFUSED } from "../../../../src/grpc/tls/reasons.ts";
+import { secretOf } from "../../../../src/grpc/tls/secret.ts";
+import { etcdFlags, etcdWithAllChecks } from "../../../support/etcd.ts";
+import { ending, freePorts, ROOT, runProgram, SECRET, SYNOD, spawnProgram } from "../../../support/processes.ts";
+import { pause, until } from "../../../support/wait.ts";
 
 const ETCD = etcdWithAllChecks();
 const skip =

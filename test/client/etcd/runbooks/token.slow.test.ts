@@ -1,10 +1,10 @@
 /** `--initial-cluster-token` on real servers. A full run plays the first script on etcd too. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../../../src/base/testing/run-settings.js";
-import type { Host } from "../../../support/host.js";
-import { buildOf, LAST_RELEASE } from "../../../support/release.js";
-import { LACKS_ETCD_35, play } from "./play.js";
+import { ONLY_IN_FULL } from "../../../../src/base/testing/run-settings.ts";
+import type { Host } from "../../../support/host.ts";
+import { buildOf, LAST_RELEASE } from "../../../support/release.ts";
+import { LACKS_ETCD_35, play } from "./play.ts";
 
 const released = await buildOf(LAST_RELEASE);
 const LIST = [0, 1, 2].map((n) => `n${n}=http://127.0.0.1:$P${n}`).join();

@@ -5,10 +5,10 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { freePorts } from "../../../support/processes.js";
-import { LACKS_ETCDCTL } from "../etcdctl.js";
-import { type Configuration, configurations, pem } from "./configurations.js";
-import { LAUNCHER, Service, succeeds, words } from "./service.js";
+import { freePorts } from "../../../support/processes.ts";
+import { LACKS_ETCDCTL } from "../etcdctl.ts";
+import { type Configuration, configurations, pem } from "./configurations.ts";
+import { LAUNCHER, Service, succeeds, words } from "./service.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-configurations-"));
 after(() => rmSync(folder, { recursive: true, force: true }));

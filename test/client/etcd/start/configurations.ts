@@ -3,7 +3,7 @@
  * 127.0.0.1, a loopback address beside it is another port, and a host name is localhost. The data is in the folder `data`.
  */
 import { join } from "node:path";
-import { ROOT } from "../../../support/processes.js";
+import { ROOT } from "../../../support/processes.ts";
 
 type Settings = Readonly<Record<string, unknown>>;
 

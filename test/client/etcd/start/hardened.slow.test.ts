@@ -3,10 +3,10 @@ import { equal, match } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../../../src/base/testing/run-settings.js";
-import { etcdWithAllChecks } from "../../../support/etcd.js";
-import { ROOT } from "../../../support/processes.js";
-import { Desk } from "../../../tools/advice/desk.js";
+import { ONLY_IN_FULL } from "../../../../src/base/testing/run-settings.ts";
+import { etcdWithAllChecks } from "../../../support/etcd.ts";
+import { ROOT } from "../../../support/processes.ts";
+import { Desk } from "../../../tools/advice/desk.ts";
 
 const HARDEN = join(ROOT, "test/client/etcd/start/harden.py");
 const skip = spawnSync("python3", [HARDEN, "RestrictAddressFamilies", "true"]).status !== 0 && "python3 or libseccomp is not installed";

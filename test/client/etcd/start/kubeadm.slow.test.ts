@@ -4,10 +4,10 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { freePorts, ROOT, runProgram, synod } from "../../../support/processes.js";
-import { until } from "../../../support/wait.js";
-import { LACKS_ETCDCTL } from "../etcdctl.js";
-import { LAUNCHER, Service, succeeds, words } from "./service.js";
+import { freePorts, ROOT, runProgram, synod } from "../../../support/processes.ts";
+import { until } from "../../../support/wait.ts";
+import { LACKS_ETCDCTL } from "../etcdctl.ts";
+import { LAUNCHER, Service, succeeds, words } from "./service.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-kubeadm-"));
 after(() => rmSync(folder, { recursive: true, force: true }));

@@ -5,12 +5,12 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, w
 import { networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { askHttp } from "../../../support/http-ask.js";
-import { ending, freePorts, runProgram, synod } from "../../../support/processes.js";
-import { until } from "../../../support/wait.js";
-import { LACKS_ETCDCTL } from "../etcdctl.js";
-import { pem } from "./configurations.js";
-import { LAUNCHER, Service, succeeds, words } from "./service.js";
+import { askHttp } from "../../../support/http-ask.ts";
+import { ending, freePorts, runProgram, synod } from "../../../support/processes.ts";
+import { until } from "../../../support/wait.ts";
+import { LACKS_ETCDCTL } from "../etcdctl.ts";
+import { pem } from "./configurations.ts";
+import { LAUNCHER, Service, succeeds, words } from "./service.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-listeners-"));
 after(() => rmSync(folder, { recursive: true, force: true }));

@@ -5,10 +5,10 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
-import { askHttp } from "../../../support/http-ask.js";
-import { ending, freePorts, type RunOptions } from "../../../support/processes.js";
-import { until } from "../../../support/wait.js";
-import { LAUNCHER, Service, words } from "./service.js";
+import { askHttp } from "../../../support/http-ask.ts";
+import { ending, freePorts, type RunOptions } from "../../../support/processes.ts";
+import { until } from "../../../support/wait.ts";
+import { LAUNCHER, Service, words } from "./service.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-log-"));
 after(() => rmSync(folder, { recursive: true, force: true }));

@@ -8,11 +8,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { WebSocket } from "ws";
-import { askHttp } from "../../../support/http-ask.js";
-import { ending, freePorts, ROOT, runProgram } from "../../../support/processes.js";
-import { until } from "../../../support/wait.js";
-import { LACKS_ETCDCTL } from "../etcdctl.js";
-import { LAUNCHER, Service, words } from "./service.js";
+import { askHttp } from "../../../support/http-ask.ts";
+import { ending, freePorts, ROOT, runProgram } from "../../../support/processes.ts";
+import { until } from "../../../support/wait.ts";
+import { LACKS_ETCDCTL } from "../etcdctl.ts";
+import { LAUNCHER, Service, words } from "./service.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "synod-metrics-"));
 after(() => rmSync(folder, { recursive: true, force: true }));

@@ -1,8 +1,8 @@
 /** `bin/synod` started as a service manager starts it, and etcdctl to use it. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { ending, ROOT, type RunOptions, runProgram, spawnProgram } from "../../../support/processes.js";
-import { pause, until, within } from "../../../support/wait.js";
+import { ending, ROOT, type RunOptions, runProgram, spawnProgram } from "../../../support/processes.ts";
+import { pause, until, within } from "../../../support/wait.ts";
 
 /** Each attempt starts a process, which takes CPU from the servers. */
 const RETRY_MS = 250;

@@ -6,11 +6,11 @@ import { existsSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { CutNetwork } from "../../../support/cut-network.js";
-import { networkTest } from "../../../support/own-network.js";
-import { ROOT } from "../../../support/processes.js";
-import { LACKS_ETCDCTL } from "../etcdctl.js";
-import { LAUNCHER, Service, succeeds, words } from "./service.js";
+import { CutNetwork } from "../../../support/cut-network.ts";
+import { networkTest } from "../../../support/own-network.ts";
+import { ROOT } from "../../../support/processes.ts";
+import { LACKS_ETCDCTL } from "../etcdctl.ts";
+import { LAUNCHER, Service, succeeds, words } from "./service.ts";
 
 const skip = LACKS_ETCDCTL || (spawnSync("python3", ["-V"]).status !== 0 && "python3 is not installed");
 /** Within a network test this is a folder of the test's own. */

@@ -1,7 +1,7 @@
 /** Runs cases of the client's API on one real server of each kind. Each case has its own client and namespace. */
-import { type Client, type ClientEvent, connect, type Store } from "../../../../src/client/index.js";
-import { type Servers, testOnBoth } from "../../../support/stores.js";
-import { PATIENCE_MS } from "../../../support/wait.js";
+import { type Client, type ClientEvent, connect, type Store } from "../../../../src/client/index.ts";
+import { type Servers, testOnBoth } from "../../../support/stores.ts";
+import { PATIENCE_MS } from "../../../support/wait.ts";
 
 type Context = {
   readonly client: Client;

@@ -1,9 +1,9 @@
 /** Watches, live maps and held things of the npm client, on healthy servers of Synod and of etcd. */
 import { deepEqual, equal, fail, ok, rejects } from "node:assert/strict";
 import { once } from "node:events";
-import { connect, json } from "../../../../src/client/index.js";
-import { until } from "../../../support/wait.js";
-import { atOnce, take, testCases } from "./cases.js";
+import { connect, json } from "../../../../src/client/index.ts";
+import { until } from "../../../support/wait.ts";
+import { atOnce, take, testCases } from "./cases.ts";
 
 testCases("watches and held things", {
   async "a watch begins when it is called, not when it is read"(db) {

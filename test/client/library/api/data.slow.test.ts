@@ -1,9 +1,9 @@
 /** Keys, ranges and transactions of the npm client, on Synod and on etcd. */
 import { deepEqual, equal, fail, notEqual, ok, rejects, throws } from "node:assert/strict";
 import { getEventListeners } from "node:events";
-import { bytes, connect, DELETE, json } from "../../../../src/client/index.js";
-import { PATIENCE_MS, until } from "../../../support/wait.js";
-import { atOnce, take, testCases } from "./cases.js";
+import { bytes, connect, DELETE, json } from "../../../../src/client/index.ts";
+import { PATIENCE_MS, until } from "../../../support/wait.ts";
+import { atOnce, take, testCases } from "./cases.ts";
 
 testCases("keys, ranges and transactions", {
   async "put, get, entry, delete"(db, { client }) {

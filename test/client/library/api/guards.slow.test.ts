@@ -1,8 +1,8 @@
 /** The views of locks and terms, on Synod and on etcd: each way to write works while the lock is held, and is refused afterwards. */
 import { deepEqual, equal, fail, notEqual, ok, rejects } from "node:assert/strict";
-import { DELETE, json, type Store } from "../../../../src/client/index.js";
-import { eventually } from "../faults/cast.js";
-import { testCases } from "./cases.js";
+import { DELETE, json, type Store } from "../../../../src/client/index.ts";
+import { eventually } from "../faults/cast.ts";
+import { testCases } from "./cases.ts";
 
 const LOST = { code: "lost", outcome: "not-applied" };
 

@@ -2,13 +2,13 @@
 import { deepEqual, equal, rejects } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "../../../../src/client/index.js";
-import { root } from "../../../release/house/texts.js";
-import { Relay } from "../../../support/relay.js";
-import { type Servers, testOnBoth } from "../../../support/stores.js";
-import { PATIENCE_MS, pause } from "../../../support/wait.js";
-import { patient } from "../faults/cast.js";
-import { atOnce, take } from "./cases.js";
+import { connect } from "../../../../src/client/index.ts";
+import { root } from "../../../release/house/texts.ts";
+import { Relay } from "../../../support/relay.ts";
+import { type Servers, testOnBoth } from "../../../support/stores.ts";
+import { PATIENCE_MS, pause } from "../../../support/wait.ts";
+import { patient } from "../faults/cast.ts";
+import { atOnce, take } from "./cases.ts";
 
 const pemPath = (name: string): string => join(root, "src/grpc/testdata", `${name}.pem`);
 const [cert, key] = [pemPath("server"), pemPath("server-key")];

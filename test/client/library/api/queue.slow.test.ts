@@ -1,13 +1,13 @@
 /** The work queue on Synod and on etcd. The client's seeds run it under faults, and the cookbook's scheduler while processes are killed. */
 import { deepEqual, equal, fail, match, ok, rejects } from "node:assert/strict";
 import { once } from "node:events";
-import { type ClientEvent, connect, type Job, json, type Queue, type WorkOptions } from "../../../../src/client/index.js";
-import { NOW, queueScopes } from "../../../../src/client/jobs/layout.js";
-import type { Scope } from "../../../../src/client/scope.js";
-import { type Status, testOnBoth } from "../../../support/stores.js";
-import { PATIENCE_MS, pause, within } from "../../../support/wait.js";
-import { eventually, patient } from "../faults/cast.js";
-import { atOnce, testCases } from "./cases.js";
+import { type ClientEvent, connect, type Job, json, type Queue, type WorkOptions } from "../../../../src/client/index.ts";
+import { NOW, queueScopes } from "../../../../src/client/jobs/layout.ts";
+import type { Scope } from "../../../../src/client/scope.ts";
+import { type Status, testOnBoth } from "../../../support/stores.ts";
+import { PATIENCE_MS, pause, within } from "../../../support/wait.ts";
+import { eventually, patient } from "../faults/cast.ts";
+import { atOnce, testCases } from "./cases.ts";
 
 const EMPTY = { waiting: 0, running: 0, failed: 0 };
 const numbers = (count: number) => Array.from({ length: count }, (_, at) => at);

@@ -1,9 +1,9 @@
 /** Limits, cursors and expiry in listings and transactions, and the errors of size, on Synod and on etcd. */
 import { deepEqual, equal, notEqual, ok, rejects } from "node:assert/strict";
 import { z } from "zod";
-import { json, type Store, type Transaction } from "../../../../src/client/index.js";
-import { eventually } from "../faults/cast.js";
-import { atOnce, testCases } from "./cases.js";
+import { json, type Store, type Transaction } from "../../../../src/client/index.ts";
+import { eventually } from "../faults/cast.ts";
+import { atOnce, testCases } from "./cases.ts";
 
 const ALL = { prefix: "" };
 const fill = (db: Store<string>, keys: string) => Promise.all([...keys].map((key) => db.put(key, key)));

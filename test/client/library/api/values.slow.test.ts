@@ -7,10 +7,10 @@ import { isDeepStrictEqual } from "node:util";
 import { type } from "arktype";
 import * as v from "valibot";
 import { z } from "zod";
-import { fc } from "../../../../src/base/testing/fast-check.js";
-import { SEED, sized } from "../../../../src/base/testing/run-settings.js";
-import { type Client, json, type Schema, type Store, StoreError } from "../../../../src/client/index.js";
-import { testCases } from "./cases.js";
+import { fc } from "../../../../src/base/testing/fast-check.ts";
+import { SEED, sized } from "../../../../src/base/testing/run-settings.ts";
+import { type Client, json, type Schema, type Store, StoreError } from "../../../../src/client/index.ts";
+import { testCases } from "./cases.ts";
 
 type Value = Record<string, unknown>;
 /** Judges one write, and what `read` gives after it. */

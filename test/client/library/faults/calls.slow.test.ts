@@ -1,11 +1,11 @@
 /** Calls whose answer never comes: a write is not applied twice, its error tells the truth, and an abort ends every kind of wait. */
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
-import type { Client, RequestOptions } from "../../../../src/client/index.js";
-import { testOnBoth } from "../../../support/stores.js";
-import { useDefaultTimeouts } from "../../../support/timeouts.js";
-import { pause, until, within } from "../../../support/wait.js";
-import { eventually, patient, queued, Reader, scenesOf } from "./cast.js";
+import type { Client, RequestOptions } from "../../../../src/client/index.ts";
+import { testOnBoth } from "../../../support/stores.ts";
+import { useDefaultTimeouts } from "../../../support/timeouts.ts";
+import { pause, until, within } from "../../../support/wait.ts";
+import { eventually, patient, queued, Reader, scenesOf } from "./cast.ts";
 
 useDefaultTimeouts();
 

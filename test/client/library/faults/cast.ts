@@ -1,11 +1,11 @@
 /** The clients, readers and programs that the tests of this folder are made of. */
 import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
-import { type Client, type ConnectOptions, connect } from "../../../../src/client/index.js";
-import { runProgram } from "../../../support/processes.js";
-import type { Relay } from "../../../support/relay.js";
-import type { Servers } from "../../../support/stores.js";
-import { Hopeless, PATIENCE_MS, until } from "../../../support/wait.js";
+import { type Client, type ConnectOptions, connect } from "../../../../src/client/index.ts";
+import { runProgram } from "../../../support/processes.ts";
+import type { Relay } from "../../../support/relay.ts";
+import type { Servers } from "../../../support/stores.ts";
+import { Hopeless, PATIENCE_MS, until } from "../../../support/wait.ts";
 
 /** The built library, for programs in other processes. */
 const LIBRARY_URL = new URL("../../../../src/client/index.js", import.meta.url).href;

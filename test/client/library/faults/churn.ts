@@ -4,10 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { queryObjects } from "node:v8";
-import { LINGER_MS } from "../../../../src/grpc/http2/socket-link.js";
-import { askHttp } from "../../../support/http-ask.js";
-import { eachOf, pause } from "../../../support/wait.js";
-import { eventually, patient } from "./cast.js";
+import { LINGER_MS } from "../../../../src/grpc/http2/socket-link.ts";
+import { askHttp } from "../../../support/http-ask.ts";
+import { eachOf, pause } from "../../../support/wait.ts";
+import { eventually, patient } from "./cast.ts";
 
 const COUNT = 10_000;
 const AT_ONCE = 200;

@@ -1,20 +1,20 @@
 /** How the client and the command line classify the refusals of real servers: this Synod, the last release and etcd. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { SESSION_TOKEN_BYTES } from "../../../../src/api/rpc/session-token.js";
-import { FENCE_ID } from "../../../../src/base/fence.js";
-import { fromCallStatus } from "../../../../src/client/calls/call-error.js";
-import { Caller } from "../../../../src/client/calls/caller.js";
-import type { StoreError, StoreErrorCode } from "../../../../src/client/error.js";
-import { failure } from "../../../../src/client/testing/failure.js";
-import { KV, Lease } from "../../../../src/client/wire/etcd.js";
-import type { CallStatus } from "../../../../src/grpc/channel.js";
-import { requestExitCode } from "../../../../src/tools/common/connect/failures.js";
-import { explain } from "../../../../src/tools/common/connect/synod-failures.js";
-import { Authentication, Roles, Upkeep, Users } from "../../../../src/tools/common/wire.js";
-import { buildOf, LAST_RELEASE } from "../../../support/release.js";
-import { CHEAP_LOGINS, lacks, type Servers, withServers } from "../../../support/stores.js";
-import { PATIENCE_MS } from "../../../support/wait.js";
+import { SESSION_TOKEN_BYTES } from "../../../../src/api/rpc/session-token.ts";
+import { FENCE_ID } from "../../../../src/base/fence.ts";
+import { fromCallStatus } from "../../../../src/client/calls/call-error.ts";
+import { Caller } from "../../../../src/client/calls/caller.ts";
+import type { StoreError, StoreErrorCode } from "../../../../src/client/error.ts";
+import { failure } from "../../../../src/client/testing/failure.ts";
+import { KV, Lease } from "../../../../src/client/wire/etcd.ts";
+import type { CallStatus } from "../../../../src/grpc/channel.ts";
+import { requestExitCode } from "../../../../src/tools/common/connect/failures.ts";
+import { explain } from "../../../../src/tools/common/connect/synod-failures.ts";
+import { Authentication, Roles, Upkeep, Users } from "../../../../src/tools/common/wire.ts";
+import { buildOf, LAST_RELEASE } from "../../../support/release.ts";
+import { CHEAP_LOGINS, lacks, type Servers, withServers } from "../../../support/stores.ts";
+import { PATIENCE_MS } from "../../../support/wait.ts";
 
 const KIB = 1024;
 const OPTIONS = { ...CHEAP_LOGINS, settings: { ...CHEAP_LOGINS.settings, quota_bytes: 1024 * KIB } };

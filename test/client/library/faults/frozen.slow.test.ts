@@ -1,12 +1,12 @@
 /** One of three servers is frozen, and a watch is at it or begins there. test/client/proxies has the same with real proxies. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { sized } from "../../../../src/base/testing/run-settings.js";
-import { withServers } from "../../../support/stores.js";
-import { within } from "../../../support/wait.js";
-import { CallProxy } from "./call-proxy.js";
-import { eventually, patient, queued, Reader } from "./cast.js";
-import { watchStreamsAt } from "./stream-counts.js";
+import { sized } from "../../../../src/base/testing/run-settings.ts";
+import { withServers } from "../../../support/stores.ts";
+import { within } from "../../../support/wait.ts";
+import { CallProxy } from "./call-proxy.ts";
+import { eventually, patient, queued, Reader } from "./cast.ts";
+import { watchStreamsAt } from "./stream-counts.ts";
 
 test("a frozen server", (t) =>
   withServers("Synod", { size: 3 }, async (servers) => {

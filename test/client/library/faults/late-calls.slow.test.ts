@@ -1,14 +1,14 @@
 /** Calls that reach their server late or never, while the client's other calls go on. A proxy decides the order, and not a timer. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../../../src/base/testing/run-settings.js";
-import type { Client } from "../../../../src/client/index.js";
-import { askHttp } from "../../../support/http-ask.js";
-import { Relay } from "../../../support/relay.js";
-import { withServers } from "../../../support/stores.js";
-import { PATIENCE_MS, pause, within } from "../../../support/wait.js";
-import { CallProxy } from "./call-proxy.js";
-import { patient } from "./cast.js";
+import { ONLY_IN_FULL } from "../../../../src/base/testing/run-settings.ts";
+import type { Client } from "../../../../src/client/index.ts";
+import { askHttp } from "../../../support/http-ask.ts";
+import { Relay } from "../../../support/relay.ts";
+import { withServers } from "../../../support/stores.ts";
+import { PATIENCE_MS, pause, within } from "../../../support/wait.ts";
+import { CallProxy } from "./call-proxy.ts";
+import { patient } from "./cast.ts";
 
 /** A put of `key` times out. The result delivers it to the server after all. */
 async function giveUpPut(db: Client, proxy: CallProxy, key: string) {

@@ -1,12 +1,12 @@
 /** Locks, terms and announcements of a client that is cut off, slow or blocked; and the same queues shared with etcdctl. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import type { ClientEvent } from "../../../../src/client/index.js";
-import { testOnBoth } from "../../../support/stores.js";
-import { useDefaultTimeouts } from "../../../support/timeouts.js";
-import { pause, until } from "../../../support/wait.js";
-import { Etcdctl, LACKS_ETCDCTL } from "../../etcd/etcdctl.js";
-import { eventually, patient, queued, Reader, scenesOf } from "./cast.js";
+import type { ClientEvent } from "../../../../src/client/index.ts";
+import { testOnBoth } from "../../../support/stores.ts";
+import { useDefaultTimeouts } from "../../../support/timeouts.ts";
+import { pause, until } from "../../../support/wait.ts";
+import { Etcdctl, LACKS_ETCDCTL } from "../../etcd/etcdctl.ts";
+import { eventually, patient, queued, Reader, scenesOf } from "./cast.ts";
 
 useDefaultTimeouts();
 

@@ -2,15 +2,15 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../../../src/base/testing/run-settings.js";
-import { json } from "../../../../src/client/index.js";
-import { SYNOD } from "../../../support/processes.js";
-import type { Relay } from "../../../support/relay.js";
-import { restoring, runTool } from "../../../support/snapshots.js";
-import { withServers } from "../../../support/stores.js";
-import { until } from "../../../support/wait.js";
-import { CallProxy } from "./call-proxy.js";
-import { eventually, patient } from "./cast.js";
+import { ONLY_IN_FULL } from "../../../../src/base/testing/run-settings.ts";
+import { json } from "../../../../src/client/index.ts";
+import { SYNOD } from "../../../support/processes.ts";
+import type { Relay } from "../../../support/relay.ts";
+import { restoring, runTool } from "../../../support/snapshots.ts";
+import { withServers } from "../../../support/stores.ts";
+import { until } from "../../../support/wait.ts";
+import { CallProxy } from "./call-proxy.ts";
+import { eventually, patient } from "./cast.ts";
 
 test("a restore that raises the revision", (t) =>
   withServers("Synod", {}, async (lost) => {

@@ -5,14 +5,14 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { Client } from "../../../../src/client/index.js";
-import { SYNOD, SYNODCTL, spawnProgram } from "../../../support/processes.js";
-import type { Relay } from "../../../support/relay.js";
-import { Running } from "../../../support/running.js";
-import { restoring, runTool } from "../../../support/snapshots.js";
-import { type Servers, testOnBoth, withServers } from "../../../support/stores.js";
-import { CallProxy } from "./call-proxy.js";
-import { eventually, patient, Reader } from "./cast.js";
+import type { Client } from "../../../../src/client/index.ts";
+import { SYNOD, SYNODCTL, spawnProgram } from "../../../support/processes.ts";
+import type { Relay } from "../../../support/relay.ts";
+import { Running } from "../../../support/running.ts";
+import { restoring, runTool } from "../../../support/snapshots.ts";
+import { type Servers, testOnBoth, withServers } from "../../../support/stores.ts";
+import { CallProxy } from "./call-proxy.ts";
+import { eventually, patient, Reader } from "./cast.ts";
 
 /** No renewal tells a holder of the change while a test runs. */
 const LONG = { ttlSeconds: 3600 };

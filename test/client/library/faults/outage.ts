@@ -3,10 +3,10 @@
  * content of the store. No verdict may depend on how long something takes.
  */
 import assert from "node:assert/strict";
-import { type Client, connect, type Outcome, type Store, StoreError } from "../../../../src/client/index.js";
-import type { Servers } from "../../../support/stores.js";
-import { pause, until, within } from "../../../support/wait.js";
-import { eventually, patient, Reader } from "./cast.js";
+import { type Client, connect, type Outcome, type Store, StoreError } from "../../../../src/client/index.ts";
+import type { Servers } from "../../../support/stores.ts";
+import { pause, until, within } from "../../../support/wait.ts";
+import { eventually, patient, Reader } from "./cast.ts";
 
 /** Three servers that are quick to take one back: Synod's keep their votes, and one of etcd does not depose the leader on its return. */
 export const THREE = { size: 3, settings: { remove_after_ms: 0 }, etcdFlags: ["--pre-vote"] };

@@ -1,8 +1,8 @@
 // Only in a full run.
 /** Watches, locks and writes keep their guarantees while the client's server is killed or paused. outage.ts has the witnesses. */
-import { testOnBoth } from "../../../support/stores.js";
-import { useDefaultTimeouts } from "../../../support/timeouts.js";
-import { type Fault, surviveOutage, THREE } from "./outage.js";
+import { testOnBoth } from "../../../support/stores.ts";
+import { useDefaultTimeouts } from "../../../support/timeouts.ts";
+import { type Fault, surviveOutage, THREE } from "./outage.ts";
 
 useDefaultTimeouts();
 

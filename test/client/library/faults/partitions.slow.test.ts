@@ -1,12 +1,12 @@
 // Only in a full run.
 /** Watches, locks and writes keep their guarantees while the network drops the packets of the client's server. See outage.ts. */
 import { test } from "node:test";
-import { CutNetwork } from "../../../support/cut-network.js";
-import { networkTest } from "../../../support/own-network.js";
-import { KINDS, type Kind, lacks, withServers } from "../../../support/stores.js";
-import { useDefaultTimeouts } from "../../../support/timeouts.js";
-import { eventually, patient, program } from "./cast.js";
-import { type Fault, surviveOutage, THREE } from "./outage.js";
+import { CutNetwork } from "../../../support/cut-network.ts";
+import { networkTest } from "../../../support/own-network.ts";
+import { KINDS, type Kind, lacks, withServers } from "../../../support/stores.ts";
+import { useDefaultTimeouts } from "../../../support/timeouts.ts";
+import { eventually, patient, program } from "./cast.ts";
+import { type Fault, surviveOutage, THREE } from "./outage.ts";
 
 useDefaultTimeouts();
 

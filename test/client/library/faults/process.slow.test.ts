@@ -6,10 +6,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { KINDS, lacks, Servers, testOnBoth } from "../../../support/stores.js";
-import { useDefaultTimeouts } from "../../../support/timeouts.js";
-import { pause } from "../../../support/wait.js";
-import { eventually, node, program, scenesOf } from "./cast.js";
+import { KINDS, lacks, Servers, testOnBoth } from "../../../support/stores.ts";
+import { useDefaultTimeouts } from "../../../support/timeouts.ts";
+import { pause } from "../../../support/wait.ts";
+import { eventually, node, program, scenesOf } from "./cast.ts";
 
 useDefaultTimeouts();
 

@@ -3,15 +3,15 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import type { ConnectOptions } from "../../../../src/client/index.js";
-import { dial } from "../../../support/byte-stream.js";
-import { etcdWithAllChecks, LACKS_ETCD } from "../../../support/etcd.js";
-import { freePorts, ROOT, startLogged } from "../../../support/processes.js";
-import { type Kind, type Servers, withServers } from "../../../support/stores.js";
-import { pause, until } from "../../../support/wait.js";
-import { CallProxy } from "./call-proxy.js";
-import { eventually, patient, Reader } from "./cast.js";
-import { watchStreamsAt } from "./stream-counts.js";
+import type { ConnectOptions } from "../../../../src/client/index.ts";
+import { dial } from "../../../support/byte-stream.ts";
+import { etcdWithAllChecks, LACKS_ETCD } from "../../../support/etcd.ts";
+import { freePorts, ROOT, startLogged } from "../../../support/processes.ts";
+import { type Kind, type Servers, withServers } from "../../../support/stores.ts";
+import { pause, until } from "../../../support/wait.ts";
+import { CallProxy } from "./call-proxy.ts";
+import { eventually, patient, Reader } from "./cast.ts";
+import { watchStreamsAt } from "./stream-counts.ts";
 
 /** A busy machine must answer each check within half of this. */
 const SILENCE_MS = 3000;

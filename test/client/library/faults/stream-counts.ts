@@ -1,6 +1,6 @@
 /** Watch streams as a server of Synod or etcd counts them. */
 import assert from "node:assert/strict";
-import { askHttp, type HttpAsk } from "../../../support/http-ask.js";
+import { askHttp, type HttpAsk } from "../../../support/http-ask.ts";
 
 export async function watchStreamsAt(endpoint: string, tls: Pick<HttpAsk, "ca"> = {}) {
   const { text } = await askHttp(endpoint, "/metrics", "", { method: "GET", ...tls });

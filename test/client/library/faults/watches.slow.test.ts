@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
-import type { Change, Client, Live } from "../../../../src/client/index.js";
-import { CHEAP_LOGINS, ROOT_PASSWORD, testOnBoth } from "../../../support/stores.js";
-import { useDefaultTimeouts } from "../../../support/timeouts.js";
-import { pause, until } from "../../../support/wait.js";
-import { eventually, patient, Reader, scenesOf } from "./cast.js";
+import type { Change, Client, Live } from "../../../../src/client/index.ts";
+import { CHEAP_LOGINS, ROOT_PASSWORD, testOnBoth } from "../../../support/stores.ts";
+import { useDefaultTimeouts } from "../../../support/timeouts.ts";
+import { pause, until } from "../../../support/wait.ts";
+import { eventually, patient, Reader, scenesOf } from "./cast.ts";
 
 useDefaultTimeouts();
 

@@ -4,13 +4,13 @@
  */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import type { Rpc } from "../../../../src/api/rpc/rpc.js";
-import { declaredCalls } from "../../../../src/api/testing/table.js";
-import { sized } from "../../../../src/base/testing/run-settings.js";
-import { LIMITS } from "../../../../src/core/server/terms/config.js";
-import { jsonOf, largest, oddJsonOf, protobufOf } from "./forms.js";
-import { shapesOf } from "./shapes.js";
-import { type Ask, type Transport, withTarget } from "./target.js";
+import type { Rpc } from "../../../../src/api/rpc/rpc.ts";
+import { declaredCalls } from "../../../../src/api/testing/table.ts";
+import { sized } from "../../../../src/base/testing/run-settings.ts";
+import { LIMITS } from "../../../../src/core/server/terms/config.ts";
+import { jsonOf, largest, oddJsonOf, protobufOf } from "./forms.ts";
+import { shapesOf } from "./shapes.ts";
+import { type Ask, type Transport, withTarget } from "./target.ts";
 
 const MIB = 1024 * 1024;
 const REQUEST_BYTES = LIMITS.maxRequestBytes.default;

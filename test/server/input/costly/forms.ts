@@ -1,7 +1,7 @@
 /** Writes a costly request as protobuf or as JSON, as large as a limit allows. No library would write most of them. */
 import { type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf";
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
-import { type Entry, type Request, type Run, type Shape, textsOf } from "./shapes.js";
+import { type Entry, type Request, type Run, type Shape, textsOf } from "./shapes.ts";
 
 const repeated = (bytes: Uint8Array, times = 1): Buffer => Buffer.alloc(bytes.length * times, bytes.length > 0 ? bytes : 0);
 const textOf = ({ unit, times }: Run): Buffer => repeated(Buffer.from(unit), times);

@@ -1,3 +1,3 @@
-import { OF_KEYS, testCalls } from "./calls.js";
+import { OF_KEYS, testCalls } from "./calls.ts";
 
 testCalls((path) => OF_KEYS.test(path));

@@ -3,14 +3,14 @@
  * open and close in any order. Whatever it shows must be what it is told to expect.
  */
 import { ok } from "node:assert/strict";
-import { nextChance, nextInt, type Prng } from "../../../../base/prng.js";
-import type { HistoryReader, KvStore } from "../../kv-store.js";
-import type { OperationResult, PairList } from "../../model.js";
-import type { Reply, ReplySink } from "../../operations/reply.js";
-import { pick } from "./draw.js";
-import { equalLines, eventLines, ReplyLines } from "./lines.js";
-import type { Batch } from "./random-log.js";
-import { finish, holding, listLines, type Reader, type Reading } from "./readers.js";
+import { nextChance, nextInt, type Prng } from "../../../../base/prng.ts";
+import type { HistoryReader, KvStore } from "../../kv-store.ts";
+import type { OperationResult, PairList } from "../../model.ts";
+import type { Reply, ReplySink } from "../../operations/reply.ts";
+import { pick } from "./draw.ts";
+import { equalLines, eventLines, ReplyLines } from "./lines.ts";
+import type { Batch } from "./random-log.ts";
+import { finish, holding, listLines, type Reader, type Reading } from "./readers.ts";
 
 /** A reader, and the lines that it must give. */
 export type Question = { readonly reader: Reader; readonly expected: readonly string[] };

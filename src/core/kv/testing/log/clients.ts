@@ -1,15 +1,15 @@
 /** Who sends the commands of a random log: it chooses their callers, sessions and sequence numbers, and repeats or delays some. */
-import { EMPTY_BYTES } from "../../../../base/bytes.js";
-import { nextChance, nextInt, type Prng } from "../../../../base/prng.js";
-import { type Caller, NOBODY, OPERATOR, SERVER, STRANGER } from "../../auth/model.js";
-import { stampOf } from "../../auth/rights.js";
-import type { KvStore } from "../../kv-store.js";
-import { SESSION_OUTSTANDING_MAX } from "../../limits.js";
-import { NO_SESSION, type SessionId, sessionId } from "../../model.js";
-import { type Command, encodeCommand, encodeSigned } from "../../operations/command.js";
-import { idOf } from "../users.js";
-import { pick } from "./draw.js";
-import { type Aim, FOLDERS } from "./requests.js";
+import { EMPTY_BYTES } from "../../../../base/bytes.ts";
+import { nextChance, nextInt, type Prng } from "../../../../base/prng.ts";
+import { type Caller, NOBODY, OPERATOR, SERVER, STRANGER } from "../../auth/model.ts";
+import { stampOf } from "../../auth/rights.ts";
+import type { KvStore } from "../../kv-store.ts";
+import { SESSION_OUTSTANDING_MAX } from "../../limits.ts";
+import { NO_SESSION, type SessionId, sessionId } from "../../model.ts";
+import { type Command, encodeCommand, encodeSigned } from "../../operations/command.ts";
+import { idOf } from "../users.ts";
+import { pick } from "./draw.ts";
+import { type Aim, FOLDERS } from "./requests.ts";
 
 export type Request = {
   readonly session: SessionId;

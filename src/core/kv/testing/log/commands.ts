@@ -1,15 +1,15 @@
 /** How to draw each kind of command. A new kind of command, or of change to the users, does not compile until it has its entry here. */
-import { EMPTY_BYTES } from "../../../../base/bytes.js";
-import { nextChance, nextInt } from "../../../../base/prng.js";
-import { type AuthChange, type Caller, type Permission, ROOT } from "../../auth/model.js";
-import { LEASE_TTL_SECONDS_MAX, SESSION_SECRET_BYTES } from "../../limits.js";
-import { type SessionId, sessionId } from "../../model.js";
-import type { SlotRules } from "../../old-rules.js";
-import { type Command, SKIP_REVISIONS_MAX } from "../../operations/command.js";
-import { randomKey } from "../generate.js";
-import { bytes } from "../kit.js";
-import { maybe, pick, pickWeighted, several } from "./draw.js";
-import { type Aim, allOf, drawDelete, drawKeys, drawLease, drawPut, drawRange, drawRevision, drawTxn } from "./requests.js";
+import { EMPTY_BYTES } from "../../../../base/bytes.ts";
+import { nextChance, nextInt } from "../../../../base/prng.ts";
+import { type AuthChange, type Caller, type Permission, ROOT } from "../../auth/model.ts";
+import { LEASE_TTL_SECONDS_MAX, SESSION_SECRET_BYTES } from "../../limits.ts";
+import { type SessionId, sessionId } from "../../model.ts";
+import type { SlotRules } from "../../old-rules.ts";
+import { type Command, SKIP_REVISIONS_MAX } from "../../operations/command.ts";
+import { randomKey } from "../generate.ts";
+import { bytes } from "../kit.ts";
+import { maybe, pick, pickWeighted, several } from "./draw.ts";
+import { type Aim, allOf, drawDelete, drawKeys, drawLease, drawPut, drawRange, drawRevision, drawTxn } from "./requests.ts";
 
 export type CommandAim = Aim & { readonly sessions: readonly SessionId[] };
 

@@ -1,5 +1,5 @@
 /** Small helpers that draw from a seeded stream. */
-import { nextChance, nextInt, type Prng } from "../../../../base/prng.js";
+import { nextChance, nextInt, type Prng } from "../../../../base/prng.ts";
 
 export function pick<T>(prng: Prng, from: readonly T[]): T {
   return from[nextInt(prng, 0, from.length)] as T;

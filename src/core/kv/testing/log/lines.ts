@@ -1,15 +1,15 @@
 /** What a store shows, as lines of text. They are cheap to compare, and the first that differs says what went wrong. */
 import { fail } from "node:assert/strict";
-import { byteString } from "../../../../base/bytes.js";
-import { crc32c } from "../../../../base/crc32c.js";
-import { crc32 } from "../../../../base/native.js";
-import { kvError } from "../../error.js";
-import type { HistoryReader, KvStore } from "../../kv-store.js";
-import { REPLY_BYTES_MAX } from "../../limits.js";
-import type { Found, OperationResult, Pair } from "../../model.js";
-import { pairBytesOf, type Reply, type ReplySink } from "../../operations/reply.js";
-import { eachPair } from "../../operations/reply-pairs.js";
-import type { Batch } from "./random-log.js";
+import { byteString } from "../../../../base/bytes.ts";
+import { crc32c } from "../../../../base/crc32c.ts";
+import { crc32 } from "../../../../base/native.ts";
+import { kvError } from "../../error.ts";
+import type { HistoryReader, KvStore } from "../../kv-store.ts";
+import { REPLY_BYTES_MAX } from "../../limits.ts";
+import type { Found, OperationResult, Pair } from "../../model.ts";
+import { pairBytesOf, type Reply, type ReplySink } from "../../operations/reply.ts";
+import { eachPair } from "../../operations/reply-pairs.ts";
+import type { Batch } from "./random-log.ts";
 
 export function equalLines(actual: readonly string[], expected: readonly string[], what: string): void {
   const at = expected.findIndex((line, index) => line !== actual[index]);

@@ -3,18 +3,18 @@
  * store grows, is full, shrinks, and is sparse. Each phase leaves out some kinds of command and favours others, so that rare
  * combinations get their turn. Requests come under users and sessions, and some come twice, late or never.
  */
-import { LEVEL_MIN } from "../../../../base/levels.js";
-import { nextChance, nextInt, type Prng, seedPrng } from "../../../../base/prng.js";
-import { SEED } from "../../../../base/testing/run-settings.js";
-import type { KvStore } from "../../kv-store.js";
-import { rulesOf, type SlotRules } from "../../old-rules.js";
-import { BatchBuilder } from "../../operations/batch.js";
-import type { Command } from "../../operations/command.js";
-import type { SessionLimits } from "../../sessions/session-table.js";
-import { Clients, type Request } from "./clients.js";
-import { COMMANDS, type CommandAim, type Draw } from "./commands.js";
-import { pick, pickWeighted, several } from "./draw.js";
-import { type Aim, FOLDERS } from "./requests.js";
+import { LEVEL_MIN } from "../../../../base/levels.ts";
+import { nextChance, nextInt, type Prng, seedPrng } from "../../../../base/prng.ts";
+import { SEED } from "../../../../base/testing/run-settings.ts";
+import type { KvStore } from "../../kv-store.ts";
+import { rulesOf, type SlotRules } from "../../old-rules.ts";
+import { BatchBuilder } from "../../operations/batch.ts";
+import type { Command } from "../../operations/command.ts";
+import type { SessionLimits } from "../../sessions/session-table.ts";
+import { Clients, type Request } from "./clients.ts";
+import { COMMANDS, type CommandAim, type Draw } from "./commands.ts";
+import { pick, pickWeighted, several } from "./draw.ts";
+import { type Aim, FOLDERS } from "./requests.ts";
 import {
   type Chore,
   compact,
@@ -28,7 +28,7 @@ import {
   thin,
   unblock,
   usersOnALease,
-} from "./scripts.js";
+} from "./scripts.ts";
 
 export type LogOptions = {
   readonly seed: number;

@@ -3,14 +3,14 @@
  * lines must be those of the moment at which it opened, however late it takes its further steps.
  */
 import { equal, ok } from "node:assert/strict";
-import { byteString } from "../../../../base/bytes.js";
-import { nextChance, nextInt } from "../../../../base/prng.js";
-import type { ChosenReads, EventsWanted, HistoryReader, KvStore, PinnedRange } from "../../kv-store.js";
-import { newFound, type PairList, type Pin, type RangeRequest } from "../../model.js";
-import { checkTxn } from "../../operations/txn-check.js";
-import { Positions } from "../../versions/positions.js";
-import { pick } from "./draw.js";
-import { chunkLine, foundLine, lineOf, pairLine, resultLines } from "./lines.js";
+import { byteString } from "../../../../base/bytes.ts";
+import { nextChance, nextInt } from "../../../../base/prng.ts";
+import type { ChosenReads, EventsWanted, HistoryReader, KvStore, PinnedRange } from "../../kv-store.ts";
+import { newFound, type PairList, type Pin, type RangeRequest } from "../../model.ts";
+import { checkTxn } from "../../operations/txn-check.ts";
+import { Positions } from "../../versions/positions.ts";
+import { pick } from "./draw.ts";
+import { chunkLine, foundLine, lineOf, pairLine, resultLines } from "./lines.ts";
 import {
   type Aim,
   ALL_KEYS,
@@ -24,7 +24,7 @@ import {
   hotKeysAfter,
   keyOf,
   leasesOf,
-} from "./requests.js";
+} from "./requests.ts";
 
 /** Ends with undefined if a compaction has rightly ended it. */
 export type Reading = Generator<undefined, string[] | undefined, undefined>;

@@ -2,9 +2,9 @@
  * Random requests on keys, aimed at a store's present state so that most of them do something. Numbered keys lie in three folders, and
  * a few of them are hot. The short keys of `generate.ts` lie around them.
  */
-import { EMPTY_BYTES } from "../../../../base/bytes.js";
-import { nextChance, nextInt, nextU32, type Prng, seedPrng } from "../../../../base/prng.js";
-import type { KvStore } from "../../kv-store.js";
+import { EMPTY_BYTES } from "../../../../base/bytes.ts";
+import { nextChance, nextInt, nextU32, type Prng, seedPrng } from "../../../../base/prng.ts";
+import type { KvStore } from "../../kv-store.ts";
 import {
   type Compare,
   type DeleteRangeOperation,
@@ -19,10 +19,10 @@ import {
   type RangeOperation,
   type RangeRequest,
   type TxnOperation,
-} from "../../model.js";
-import { randomKey } from "../generate.js";
-import { bytes } from "../kit.js";
-import { maybe, pick, several } from "./draw.js";
+} from "../../model.ts";
+import { randomKey } from "../generate.ts";
+import { bytes } from "../kit.ts";
+import { maybe, pick, several } from "./draw.ts";
 
 /** The last is longer than the prefix that a leaf of the index keeps. */
 export const FOLDERS = ["a/", "b/", `c/${"x".repeat(70)}`] as const;

@@ -1,15 +1,15 @@
 /** Commands that single draws would hardly ever put together. They take a store above the sizes at which its shortcuts begin, and back. */
-import { EMPTY_BYTES } from "../../../../base/bytes.js";
-import { nextChance, nextInt } from "../../../../base/prng.js";
-import { type Permission, ROOT } from "../../auth/model.js";
-import { QUOTA_BYTES_DEFAULT, REPLY_BYTES_MAX, SNAPSHOT_CHUNK_BYTES } from "../../limits.js";
-import { leaseId, NO_LEASE, OPEN_END, type Operation, type TxnOperation } from "../../model.js";
-import type { Command } from "../../operations/command.js";
-import { COPIES_MAX } from "../../operations/reply-pairs.js";
-import { bytes } from "../kit.js";
-import { addUser, settingUp } from "../users.js";
-import { COMMANDS, type Draw } from "./commands.js";
-import { maybe, pick, several } from "./draw.js";
+import { EMPTY_BYTES } from "../../../../base/bytes.ts";
+import { nextChance, nextInt } from "../../../../base/prng.ts";
+import { type Permission, ROOT } from "../../auth/model.ts";
+import { QUOTA_BYTES_DEFAULT, REPLY_BYTES_MAX, SNAPSHOT_CHUNK_BYTES } from "../../limits.ts";
+import { leaseId, NO_LEASE, OPEN_END, type Operation, type TxnOperation } from "../../model.ts";
+import type { Command } from "../../operations/command.ts";
+import { COPIES_MAX } from "../../operations/reply-pairs.ts";
+import { bytes } from "../kit.ts";
+import { addUser, settingUp } from "../users.ts";
+import { COMMANDS, type Draw } from "./commands.ts";
+import { maybe, pick, several } from "./draw.ts";
 import {
   type Aim,
   ALL_KEYS,
@@ -26,7 +26,7 @@ import {
   HOT_KEYS,
   hotKeysAfter,
   keyOf,
-} from "./requests.js";
+} from "./requests.ts";
 
 /** A batch that a phase has for certain. It comes from the operator, unless it names a user. */
 export type Chore = { readonly draw: (aim: Aim) => readonly Command[]; readonly user?: string; readonly followsAtOnce?: boolean };

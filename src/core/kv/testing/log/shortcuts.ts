@@ -2,28 +2,28 @@
  * Counts the shortcuts that stores take, because a clean run says nothing about code that it never reached. A shortcut is a cache, a
  * deferred clean-up, or a path that begins at a certain size. Give a new one a line here. The counting wraps methods for the whole process.
  */
-import { LONG_BYTES } from "../../../../base/hash-lanes.js";
-import { AuthTable } from "../../auth/auth-table.js";
-import { IndexLeaves } from "../../index/index-leaves.js";
-import { KeyIndex } from "../../index/key-index.js";
-import { SortedRows } from "../../index/sorted-rows.js";
-import { LeaseImage, LeaseTable } from "../../leases/lease-table.js";
-import { PinnedRangeRead, REMEMBERED_MAX } from "../../operations/pinned.js";
-import { COPIES_MAX } from "../../operations/reply-pairs.js";
-import { WriteSet } from "../../operations/write.js";
-import { Session } from "../../sessions/session.js";
-import { SessionTable } from "../../sessions/session-table.js";
-import { EVENTS_PER_RECORD } from "../../snapshot/snapshot-format.js";
-import { SnapshotView } from "../../snapshot/snapshot-view.js";
-import { Store } from "../../store.js";
-import { Chunks } from "../../versions/chunks.js";
-import { EventLog } from "../../versions/event-log.js";
-import { Mvcc } from "../../versions/mvcc.js";
-import { Pins } from "../../versions/pins.js";
-import { RangeCounts } from "../../versions/range-counts.js";
-import { RowPlaces } from "../../versions/row-places.js";
-import { OWN_PAGE_SHARE, type Page, Slab } from "../../versions/slab.js";
-import { Versions } from "../../versions/versions.js";
+import { LONG_BYTES } from "../../../../base/hash-lanes.ts";
+import { AuthTable } from "../../auth/auth-table.ts";
+import { IndexLeaves } from "../../index/index-leaves.ts";
+import { KeyIndex } from "../../index/key-index.ts";
+import { SortedRows } from "../../index/sorted-rows.ts";
+import { LeaseImage, LeaseTable } from "../../leases/lease-table.ts";
+import { PinnedRangeRead, REMEMBERED_MAX } from "../../operations/pinned.ts";
+import { COPIES_MAX } from "../../operations/reply-pairs.ts";
+import { WriteSet } from "../../operations/write.ts";
+import { Session } from "../../sessions/session.ts";
+import { SessionTable } from "../../sessions/session-table.ts";
+import { EVENTS_PER_RECORD } from "../../snapshot/snapshot-format.ts";
+import { SnapshotView } from "../../snapshot/snapshot-view.ts";
+import { Store } from "../../store.ts";
+import { Chunks } from "../../versions/chunks.ts";
+import { EventLog } from "../../versions/event-log.ts";
+import { Mvcc } from "../../versions/mvcc.ts";
+import { Pins } from "../../versions/pins.ts";
+import { RangeCounts } from "../../versions/range-counts.ts";
+import { RowPlaces } from "../../versions/row-places.ts";
+import { OWN_PAGE_SHARE, type Page, Slab } from "../../versions/slab.ts";
+import { Versions } from "../../versions/versions.ts";
 
 type Method = (...args: never[]) => unknown;
 

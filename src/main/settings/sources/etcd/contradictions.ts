@@ -2,10 +2,10 @@
  * Refuses a flag or variable that would open what a weaker source of etcd's closes. etcd obeys its file alone, and refuses a flag
  * beside its variable, so it never serves with the wider value.
  */
-import { isPublicHost, parseAddress } from "../../../../base/address.js";
-import { contradiction } from "../../closing.js";
-import type { RawSettings } from "../../raw-settings.js";
-import { type Given, itemsOf, mergeGiven, type Value } from "./given.js";
+import { isPublicHost, parseAddress } from "../../../../base/address.ts";
+import { contradiction } from "../../closing.ts";
+import type { RawSettings } from "../../raw-settings.ts";
+import { type Given, itemsOf, mergeGiven, type Value } from "./given.ts";
 
 /** The flags that restrict callers with any value. An empty flag would cancel them. */
 const RESTRICTING = /^((peer-)?(trusted-)?ca-file|(client|peer)-(crl-file|cert-allowed-\w+)|peer-(cert|key)-file|cipher-suites)$/;

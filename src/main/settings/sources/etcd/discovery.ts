@@ -1,6 +1,6 @@
 /** etcd's flags that count only for a server that does not know its cluster yet. They must never stop one that does. */
-import { SettingError, throwAll } from "../../raw-settings.js";
-import type { Given, Value } from "./given.js";
+import { SettingError, throwAll } from "../../raw-settings.ts";
+import type { Given, Value } from "./given.ts";
 
 export type Discovery = {
   /** Whether discovery stands in for a list of members. */

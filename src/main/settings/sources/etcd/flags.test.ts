@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { ETCD_FLAGS, spellingsOf } from "./flags.js";
+import { ETCD_FLAGS, spellingsOf } from "./flags.ts";
 
 const help = spawnSync("etcd", ["--help"], { encoding: "utf8" });
 const page = readFileSync(new URL("../../../../../../docs/etcd/flags.md", import.meta.url), "utf8");

@@ -2,8 +2,8 @@
  * Every flag of etcd 3.4 to 3.7, and whether Synod translates, ignores or refuses it. docs/etcd/flags.md shows the same table.
  * A flag that restricts clients must never be ignored: test/client/etcd/restrictions/ compares each with etcd.
  */
-import { parseDuration } from "../../../../base/quantities.js";
-import { LIMITS } from "../../../../core/server/terms/config.js";
+import { parseDuration } from "../../../../base/quantities.ts";
+import { LIMITS } from "../../../../core/server/terms/config.ts";
 
 /** A flag whose value becomes that of `settings`. A conversion gives undefined to keep Synod's default. */
 export type Mapped = {

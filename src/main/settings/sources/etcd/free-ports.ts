@@ -1,6 +1,6 @@
 /** Port 0 in etcd's URLs, as tests use it. A server announces its addresses before it listens, so the ports are chosen here. */
 import { type AddressInfo, createServer } from "node:net";
-import type { Given } from "./given.js";
+import type { Given } from "./given.ts";
 
 /** The flags of a group name one listener, and get one port for each scheme. */
 const GROUPS = [

@@ -1,13 +1,13 @@
 /** Collects the values of etcd's flags from the command line, the ETCD_* variables and etcd's file. It must never translate one. */
 
-import { hidePasswords } from "../../../../base/passwords.js";
-import { nearest } from "../../../../base/suggest.js";
-import { CliError } from "../../../../terminal/errors.js";
-import { camelCase, type Environment, type Flags, parseSwitch } from "../../../../terminal/flags.js";
-import type { Origin } from "../../raw-settings.js";
-import { settingNamed } from "../../settings.js";
-import { correctionTo, resembled } from "../misspelling.js";
-import { ETCD_FLAGS, type EtcdFlag, type Rule, spellingsOf } from "./flags.js";
+import { hidePasswords } from "../../../../base/passwords.ts";
+import { nearest } from "../../../../base/suggest.ts";
+import { CliError } from "../../../../terminal/errors.ts";
+import { camelCase, type Environment, type Flags, parseSwitch } from "../../../../terminal/flags.ts";
+import type { Origin } from "../../raw-settings.ts";
+import { settingNamed } from "../../settings.ts";
+import { correctionTo, resembled } from "../misspelling.ts";
+import { ETCD_FLAGS, type EtcdFlag, type Rule, spellingsOf } from "./flags.ts";
 
 /** A value with the place that it came from. */
 export type Value = { readonly text: string; readonly origin: Origin };

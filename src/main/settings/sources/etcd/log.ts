@@ -1,7 +1,7 @@
 /** etcd's flags for the log: where it goes, and how its file is rotated. */
-import { SettingError } from "../../raw-settings.js";
-import { itemsOf, type Value } from "./given.js";
-import { ETCD_DEFAULT, type Translation } from "./translation.js";
+import { SettingError } from "../../raw-settings.ts";
+import { itemsOf, type Value } from "./given.ts";
+import { ETCD_DEFAULT, type Translation } from "./translation.ts";
 
 const STDOUT = /^(\/dev\/)?stdout$/;
 const STDERR = /^(default|(\/dev\/)?stderr|systemd\/journal)$/;

@@ -1,9 +1,9 @@
 /** etcd takes numbers in more spellings, and in wider ranges, than Synod's own settings. None of them may stop a start. */
-import { parseDuration } from "../../../../base/quantities.js";
-import { LOWERED } from "../../server-config.js";
-import { settingNamed } from "../../settings.js";
-import type { Value } from "./given.js";
-import type { Translation } from "./translation.js";
+import { parseDuration } from "../../../../base/quantities.ts";
+import { LOWERED } from "../../server-config.ts";
+import { settingNamed } from "../../settings.ts";
+import type { Value } from "./given.ts";
+import type { Translation } from "./translation.ts";
 
 /** Sets `name`; a number to the nearest value that it may have. Other text is left to the checks of all settings. */
 export function setNearest(to: Translation, name: string, { text, origin }: Value): void {

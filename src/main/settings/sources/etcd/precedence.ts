@@ -3,8 +3,8 @@
  * ETCD_NAME regardless, and that must never start a server empty beside the data that its file names.
  */
 import { existsSync } from "node:fs";
-import { hasData } from "../../has-data.js";
-import type { Given } from "./given.js";
+import { hasData } from "../../has-data.ts";
+import type { Given } from "./given.ts";
 
 /** Whether the file's directory has a member's data, and that of ETCD_DATA_DIR has no store of Synod. */
 export function beatsVariables(file: Given, direct: Given): boolean {

@@ -3,25 +3,25 @@
  * It must never drop a value without a note for the log.
  */
 
-import { parseDuration } from "../../../../base/quantities.js";
-import { LIMITS } from "../../../../core/server/terms/config.js";
-import type { Environment, Flags } from "../../../../terminal/flags.js";
-import { checkAll, type RawSettings, SettingError, throwAll } from "../../raw-settings.js";
-import { webOriginOf } from "../../server-addresses.js";
-import { showSettings } from "../../server-config.js";
-import { flagOf, SETTINGS, settingNamed, variableOf } from "../../settings.js";
-import { correctionTo } from "../misspelling.js";
-import { checkContradictions } from "./contradictions.js";
-import { type Discovery, discoveryOf, refusalsOf, withDiscovered } from "./discovery.js";
-import type { EtcdFlag } from "./flags.js";
-import { withFreePorts } from "./free-ports.js";
-import { etcdFlags, etcdVariables, type Given, itemsOf, mergeGiven, type Value } from "./given.js";
-import { translateLog } from "./log.js";
-import { setNearest } from "./numbers.js";
-import { beatsVariables } from "./precedence.js";
-import { ETCD_DEFAULT, Translation } from "./translation.js";
-import { type Owner, translateClientUrls, translateMetricsUrls, translatePeerUrls } from "./urls.js";
-import { translateUsers } from "./users.js";
+import { parseDuration } from "../../../../base/quantities.ts";
+import { LIMITS } from "../../../../core/server/terms/config.ts";
+import type { Environment, Flags } from "../../../../terminal/flags.ts";
+import { checkAll, type RawSettings, SettingError, throwAll } from "../../raw-settings.ts";
+import { webOriginOf } from "../../server-addresses.ts";
+import { showSettings } from "../../server-config.ts";
+import { flagOf, SETTINGS, settingNamed, variableOf } from "../../settings.ts";
+import { correctionTo } from "../misspelling.ts";
+import { checkContradictions } from "./contradictions.ts";
+import { type Discovery, discoveryOf, refusalsOf, withDiscovered } from "./discovery.ts";
+import type { EtcdFlag } from "./flags.ts";
+import { withFreePorts } from "./free-ports.ts";
+import { etcdFlags, etcdVariables, type Given, itemsOf, mergeGiven, type Value } from "./given.ts";
+import { translateLog } from "./log.ts";
+import { setNearest } from "./numbers.ts";
+import { beatsVariables } from "./precedence.ts";
+import { ETCD_DEFAULT, Translation } from "./translation.ts";
+import { type Owner, translateClientUrls, translateMetricsUrls, translatePeerUrls } from "./urls.ts";
+import { translateUsers } from "./users.ts";
 
 /** All settings of a server, and sentences for the log about the values that were ignored. */
 export type Translated = {

@@ -1,7 +1,7 @@
 /** Settings while they are translated from etcd's flags. A translated value must never replace one from a stronger source. */
-import { checkOverride } from "../../closing.js";
-import { LAYERS, type Origin, type RawSettings, type RawValue } from "../../raw-settings.js";
-import type { Given, Value } from "./given.js";
+import { checkOverride } from "../../closing.ts";
+import { LAYERS, type Origin, type RawSettings, type RawValue } from "../../raw-settings.ts";
+import type { Given, Value } from "./given.ts";
 
 /** The origin of a value that etcd assumes if its flag is missing. */
 export const ETCD_DEFAULT: Origin = { layer: "default", where: "etcd's default" };

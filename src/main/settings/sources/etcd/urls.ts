@@ -11,10 +11,10 @@ import {
   socketPathOf,
   splitAddress,
   urlOf,
-} from "../../../../base/address.js";
-import { SettingError } from "../../raw-settings.js";
-import { itemsOf, type Value } from "./given.js";
-import type { Translation } from "./translation.js";
+} from "../../../../base/address.ts";
+import { SettingError } from "../../raw-settings.ts";
+import { itemsOf, type Value } from "./given.ts";
+import type { Translation } from "./translation.ts";
 
 /** `text` is `host:port` or `unix://PATH`. */
 type Url = Value & { readonly isTls: boolean; readonly written: string };

@@ -1,6 +1,6 @@
 /** etcd's flags for tokens, and for users that are known by their certificates. */
-import { SettingError } from "../../raw-settings.js";
-import type { Translation } from "./translation.js";
+import { SettingError } from "../../raw-settings.ts";
+import type { Translation } from "./translation.ts";
 
 /** The options of `--auth-token jwt`, and their settings. */
 const JWT_OPTIONS: ReadonlyMap<string, string> = new Map([

@@ -1,9 +1,9 @@
 /** Reads a --config-file as etcd reads it. Import this file dynamically, since it loads the YAML library. */
 
-import { readYaml, type YamlEntry, YamlError } from "../../../../terminal/input/yaml.js";
-import { hasData } from "../../has-data.js";
-import { SettingError } from "../../raw-settings.js";
-import { etcdFile, type FileEntry, type Given, SECURITY_WORD } from "./given.js";
+import { readYaml, type YamlEntry, YamlError } from "../../../../terminal/input/yaml.ts";
+import { hasData } from "../../has-data.ts";
+import { SettingError } from "../../raw-settings.ts";
+import { etcdFile, type FileEntry, type Given, SECURITY_WORD } from "./given.ts";
 
 export const NULL = /^(~|null|Null|NULL)$/;
 

@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { temporaryFolder } from "../../../../base/testing/temporary-folder.js";
-import type { Environment, Flags } from "../../../../terminal/flags.js";
-import { toCliError } from "../../../../tools/common/connect/synod-failures.js";
-import { resolveServerConfig } from "../../server-config.js";
-import { readSources } from "../read-sources.js";
-import { YAML_READERS } from "../yaml.js";
+import { temporaryFolder } from "../../../../base/testing/temporary-folder.ts";
+import type { Environment, Flags } from "../../../../terminal/flags.ts";
+import { toCliError } from "../../../../tools/common/connect/synod-failures.ts";
+import { resolveServerConfig } from "../../server-config.ts";
+import { readSources } from "../read-sources.ts";
+import { YAML_READERS } from "../yaml.ts";
 
 export type Input = { readonly text?: string; readonly flags?: Flags; readonly env?: Environment; readonly openFiles?: number };
 

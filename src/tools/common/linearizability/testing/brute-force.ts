@@ -2,7 +2,7 @@
  * Linearizability by its definition: tries every order of every choice of operations. Shares no code with the search that it
  * judges. For histories of one key and a handful of operations only.
  */
-import type { Operation } from "../operation.js";
+import type { Operation } from "../operation.ts";
 
 /** Whether some order of the operations explains every answer. */
 export function isLinearizable(history: readonly Operation[]): boolean {

@@ -1,6 +1,6 @@
 /** Histories for tests: those of a real register, where every operation happens at a moment of its own, and spoilt copies of them. */
-import { nextChance, nextInt, type Prng } from "../../../../base/prng.js";
-import type { Input, Operation, Output } from "../operation.js";
+import { nextChance, nextInt, type Prng } from "../../../../base/prng.ts";
+import type { Input, Operation, Output } from "../operation.ts";
 
 export type HistoryShape = {
   readonly clients: number;

@@ -1,10 +1,10 @@
 /** The real state machine as a port, with short pages and a watch that lags. A test acts around each of its calls. */
 import { ok } from "node:assert/strict";
-import { compareBytes } from "../../../../base/compare-bytes.js";
-import type { KvErrorKind } from "../../../../core/kv/error.js";
-import { type HistoryEvent, leaseId, type Operation } from "../../../../core/kv/model.js";
-import type { Store } from "../../../../core/kv/store.js";
-import { eventsOf, run, unlisted } from "../../../../core/kv/testing/kit.js";
+import { compareBytes } from "../../../../base/compare-bytes.ts";
+import type { KvErrorKind } from "../../../../core/kv/error.ts";
+import { type HistoryEvent, leaseId, type Operation } from "../../../../core/kv/model.ts";
+import type { Store } from "../../../../core/kv/store.ts";
+import { eventsOf, run, unlisted } from "../../../../core/kv/testing/kit.ts";
 import {
   type Heard,
   keyAfter,
@@ -16,7 +16,7 @@ import {
   type Txn,
   type TxnAnswer,
   type WatchRequest,
-} from "../port.js";
+} from "../port.ts";
 
 const PAGE_KEYS = 7;
 
