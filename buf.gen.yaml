@@ -4,4 +4,5 @@ plugins:
     out: src/api/gen
     opt:
       - target=ts
-      - import_extension=js
+      - import_extension=ts
+      - erasable_syntax=true

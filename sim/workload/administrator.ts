@@ -1,5 +1,6 @@
 /** An operator who holds the secret. It turns users on under running clients, and keeps changing their rights and passwords. */
 
+import type { Permission_Type } from "../../src/api/gen/etcd/auth_pb.ts";
 import { Auth } from "../../src/api/gen/etcd/rpc_pb.ts";
 import { toBase64 } from "../../src/base/base64.ts";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
@@ -47,7 +48,7 @@ export function administer(api: ApiClient, server: number, users: Users, prng: P
   const [name, role] = pick(prng, [...ROLES]);
   const own = pick(prng, ["ann", "bob"]);
   const keys = nextChance(prng, 0.5) ? ALL_KEYS : { key: pick(prng, KEYS) };
-  const permType = keys === ALL_KEYS && nextChance(prng, 0.4) ? READ_WRITE : nextInt(prng, 0, READ_WRITE + 1);
+  const permType = keys === ALL_KEYS && nextChance(prng, 0.4) ? READ_WRITE : (nextInt(prng, 0, READ_WRITE + 1) as Permission_Type);
   const grant = () => call(server, method.roleGrantPermission, { name: own, perm: { permType, ...keys } });
   const revoke = () => call(server, method.roleRevokePermission, { role: own, ...keys });
   const rare = pick<() => unknown>(prng, [

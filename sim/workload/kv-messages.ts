@@ -20,10 +20,10 @@ import { type ApiClient, type Options, type Result, revisionOf } from "../api/cl
 export type Request = { readonly operation: Operation; readonly isStale?: boolean };
 
 /** Positions are etcd's numbers. */
-const SORT_ORDERS = ["none", "ascend", "descend"];
-const SORT_TARGETS = ["key", "version", "create", "mod", "value"];
-const COMPARE_RESULTS = ["equal", "greater", "less", "not-equal"];
-const COMPARE_TARGETS = ["version", "create", "mod", "value", "lease"];
+const SORT_ORDERS = { none: 0, ascend: 1, descend: 2 } as const;
+const SORT_TARGETS = { key: 0, version: 1, create: 2, mod: 3, value: 4 } as const;
+const COMPARE_RESULTS = { equal: 0, greater: 1, less: 2, "not-equal": 3 } as const;
+const COMPARE_TARGETS = { version: 0, create: 1, mod: 2, value: 3, lease: 4 } as const;
 const OPERANDS = { version: "version", create: "createRevision", mod: "modRevision", lease: "lease" } as const;
 
 export async function callKv(api: ApiClient, server: number, request: Request, options: Options): Promise<Result<OperationResult>> {
@@ -65,8 +65,8 @@ export function rangeRequest(range: RangeRequest, serializable: boolean): Messag
     limit: BigInt(range.limit ?? 0),
     countOnly: range.countOnly ?? false,
     keysOnly: range.keysOnly ?? false,
-    sortOrder: SORT_ORDERS.indexOf(range.sortOrder ?? "none"),
-    sortTarget: SORT_TARGETS.indexOf(range.sortTarget ?? "key"),
+    sortOrder: SORT_ORDERS[range.sortOrder ?? "none"],
+    sortTarget: SORT_TARGETS[range.sortTarget ?? "key"],
     minModRevision: BigInt(range.minModRevision ?? 0),
     maxModRevision: BigInt(range.maxModRevision ?? 0),
     minCreateRevision: BigInt(range.minCreateRevision ?? 0),
@@ -93,8 +93,8 @@ function compareOf(compare: Compare): MessageInitShape<typeof wire.CompareSchema
   return {
     key: compare.key,
     rangeEnd: compare.rangeEnd ?? EMPTY_BYTES,
-    result: COMPARE_RESULTS.indexOf(compare.result),
-    target: COMPARE_TARGETS.indexOf(compare.target),
+    result: COMPARE_RESULTS[compare.result],
+    target: COMPARE_TARGETS[compare.target],
     targetUnion:
       compare.target === "value" ? { case: "value", value: compare.operand } : { case: OPERANDS[compare.target], value: compare.operand },
   };

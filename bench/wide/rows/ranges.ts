@@ -71,7 +71,7 @@ const ORDERS = {
 };
 
 /** A sorted list. etcd puts ties in any order, so each place must hold a pair that ties with the expected one. */
-function sorted(sortTarget: keyof typeof ORDERS, sortOrder = Order.ASCEND, limit = 0) {
+function sorted(sortTarget: keyof typeof ORDERS, sortOrder: Order = Order.ASCEND, limit = 0) {
   return ({ api }: Place, { pairs }: Keys): Operation => {
     const order = ORDERS[sortTarget];
     const ascending = pairs.toSorted(order);

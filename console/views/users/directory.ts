@@ -25,7 +25,11 @@ export type Directory = {
 
 /** Each one costs a call. */
 const SHOWN_MAX = 200;
-const ACCESS = { [Permission_Type.READ]: "read", [Permission_Type.WRITE]: "write", [Permission_Type.READWRITE]: "read and write" };
+const ACCESS: Readonly<Record<number, string>> = {
+  [Permission_Type.READ]: "read",
+  [Permission_Type.WRITE]: "write",
+  [Permission_Type.READWRITE]: "read and write",
+};
 const EVERYTHING: Right = { access: "everything", words: "all keys, users and members", keys: [] };
 
 /** What was read at one revision of users and roles, so that a search asks only for those that it has not seen. */
@@ -99,7 +103,11 @@ async function each<T>(names: readonly string[], known: Map<string, T>, read: (n
 
 export function rightOf({ permType, key, rangeEnd }: Pick<Permission, "permType" | "key" | "rangeEnd">): Right {
   const [from, end] = [nameOf(key), nameOf(rangeEnd)];
-  const right = (words: string, ...keys: readonly (typeof from)[]): Right => ({ access: ACCESS[permType], words, keys: keys.map(textOf) });
+  const right = (words: string, ...keys: readonly (typeof from)[]): Right => ({
+    access: ACCESS[permType] ?? "unknown",
+    words,
+    keys: keys.map(textOf),
+  });
   if (end === "") {
     return right("the key", from);
   }

@@ -11,7 +11,7 @@ import type { Server } from "../../core/server/server.ts";
 import type { StoreError } from "../../core/server/terms/store-error.ts";
 import { AlarmType } from "../gen/etcd/rpc_pb.ts";
 import { ofStoreError } from "../rpc/terms/etcd-errors.ts";
-import { alarmsOf } from "./maintenance/maintenance-service.ts";
+import { alarmName, alarmsOf } from "./maintenance/maintenance-service.ts";
 
 export type Probed = Pick<
   Server,
@@ -42,7 +42,7 @@ export const PROBES: ReadonlyArray<readonly [path: string, checks: readonly Chec
 
 /** Why the server is not healthy; empty where it is. `exclude` names alarms that do not count, `serializable` asks this server alone. */
 export async function flawOf(server: Probed, { serializable = false, exclude = [] }: HealthQuery = {}): Promise<string> {
-  const alarms = alarmsOf(server.status()).map(({ alarm }) => AlarmType[alarm]);
+  const alarms = alarmsOf(server.status()).map(({ alarm }) => alarmName(alarm));
   const alarm = alarms.find((name) => !exclude.includes(name));
   if (alarm !== undefined) {
     return `ALARM ${alarm}`;

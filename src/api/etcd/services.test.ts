@@ -47,8 +47,8 @@ async function statusOf(cluster: TestCluster, i: number): Promise<wire.StatusRes
 
 async function alarmsOf(
   cluster: TestCluster,
-  action = wire.AlarmRequest_AlarmAction.GET,
-  alarm = wire.AlarmType.NOSPACE,
+  action: wire.AlarmRequest_AlarmAction = wire.AlarmRequest_AlarmAction.GET,
+  alarm: wire.AlarmType = wire.AlarmType.NOSPACE,
 ): Promise<readonly wire.AlarmMember[] | number> {
   const { unary } = handlersOf(maintenanceService({ server: cluster.server(0), config }));
   const handler = unary.get("/etcdserverpb.Maintenance/Alarm");

@@ -140,7 +140,7 @@ async function streamedLists(api: ApiServer): Promise<void> {
 /** An event as the API server reads it: revision, key, value, and the value before. */
 function told({ events }: WatchResponse): unknown[] {
   return events.map(({ type, kv, prevKv }) => [
-    Event_EventType[type],
+    type === Event_EventType.PUT ? "PUT" : "DELETE",
     kv?.modRevision,
     text(kv?.key),
     kv?.createRevision === kv?.modRevision,

@@ -11,6 +11,7 @@ import type { StoreError } from "../../../core/server/terms/store-error.ts";
 import { metadataGet } from "../../../grpc/terms/metadata.ts";
 import { pathOf } from "../../../grpc/terms/path.ts";
 import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import type { Permission_Type } from "../../gen/etcd/auth_pb.ts";
 import { Auth } from "../../gen/etcd/rpc_pb.ts";
 import { FIELD_LENGTH_MAX } from "../../rpc/audit/audit.ts";
 import { entryOf, type Management } from "../../rpc/audit/changes.ts";
@@ -117,7 +118,8 @@ function readCalls(options: AuthOptions): readonly Rpc[] {
       const { auth, header } = await read(call, (user) => user.roles.includes(role));
       const { permissions } = found(auth.roles.get(role), "role-not-found");
       const shown = role === ROOT ? [EVERYTHING] : permissions;
-      return { header, perm: shown.map(({ type, key, rangeEnd }) => ({ permType: PERMISSION_TYPES.indexOf(type), key, rangeEnd })) };
+      const perm = shown.map(({ type, key, rangeEnd }) => ({ permType: PERMISSION_TYPES.indexOf(type) as Permission_Type, key, rangeEnd }));
+      return { header, perm };
     }),
     cold(method.roleList, door("role/list"), async (_, call) => {
       const { auth, header } = await read(call);

@@ -22,6 +22,8 @@ type MaintenanceOptions = LocalOptions & {
 };
 type Alarm = { readonly memberID: bigint; readonly alarm: AlarmType };
 
+export const alarmName = (alarm: AlarmType): string => (alarm === AlarmType.NOSPACE ? "NOSPACE" : "CORRUPT");
+
 export function maintenanceService(options: MaintenanceOptions): readonly Rpc[] {
   const { server } = options;
   const { method } = Maintenance;
@@ -113,7 +115,7 @@ function statusFields(status: ServerStatus) {
     isLearner: replica.role === "observer",
     errors: [
       ...(leader === undefined ? ["etcdserver: no leader"] : []),
-      ...alarmsOf(status).map(({ memberID, alarm }) => `memberID:${memberID} alarm:${AlarmType[alarm]} `),
+      ...alarmsOf(status).map(({ memberID, alarm }) => `memberID:${memberID} alarm:${alarmName(alarm)} `),
     ],
   };
 }

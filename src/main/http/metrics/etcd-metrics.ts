@@ -4,8 +4,7 @@
  */
 
 import { memberIdOf } from "../../../api/etcd/header.ts";
-import { alarmsOf, ETCD_VERSION } from "../../../api/etcd/maintenance/maintenance-service.ts";
-import { AlarmType } from "../../../api/gen/etcd/rpc_pb.ts";
+import { alarmName, alarmsOf, ETCD_VERSION } from "../../../api/etcd/maintenance/maintenance-service.ts";
 import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
 import { callMetrics } from "./call-metrics.ts";
 import type { Facts, PeerTraffic } from "./facts.ts";
@@ -67,7 +66,7 @@ function health({ calls: counts, status }: Facts): readonly Family[] {
   const { ended } = counts.of("/health");
   const healthy = ended[GRPC_STATUS.OK] ?? 0;
   const alarms = alarmsOf(status).map(({ memberID, alarm }) => ({
-    labels: { server_id: memberID.toString(16), alarm_type: AlarmType[alarm] },
+    labels: { server_id: memberID.toString(16), alarm_type: alarmName(alarm) },
     value: 1,
   }));
   return [
