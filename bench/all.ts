@@ -56,10 +56,10 @@ const PARTS: readonly Part[] = [
   { name: "rows", marks: TABLES, measure: measureRows },
   { name: "wide", marks: [], measure: measureWide },
   { name: "scenarios", marks: [], measure: playScenarios },
-  printedBy("waits", "restart-restore/main.js", () => [`--size=${flags.trial ? 0.01 : 1}`]),
-  printedBy("large", "large-store/main.js", () => [`--size=${flags.trial ? 0.01 : 1}`]),
-  printedBy("archive", "archive/speed.js", () => (flags.trial ? ["--megabytes=1", "--seconds=1"] : ["--megabytes=100", "--seconds=12"])),
-  printedBy("floods", "throughput/main.js", () => ["--floods", `--seconds=${flags.trial ? 0.2 : 3}`]),
+  printedBy("waits", "restart-restore/main.ts", () => [`--size=${flags.trial ? 0.01 : 1}`]),
+  printedBy("large", "large-store/main.ts", () => [`--size=${flags.trial ? 0.01 : 1}`]),
+  printedBy("archive", "archive/speed.ts", () => (flags.trial ? ["--megabytes=1", "--seconds=1"] : ["--megabytes=100", "--seconds=12"])),
+  printedBy("floods", "throughput/main.ts", () => ["--floods", `--seconds=${flags.trial ? 0.2 : 3}`]),
 ];
 const NAMES = PARTS.map(({ name }) => name);
 
@@ -94,9 +94,9 @@ function publish(mark: string, figures: string): void {
   }
 }
 
-/** Runs a built program under the Node.js that is measured, and returns its output. */
+/** Runs a program under the Node.js that is measured, and returns its output. */
 async function run(script: string, words: readonly string[]): Promise<string> {
-  const command = [join(ROOT, "dist", script), ...words];
+  const command = [join(ROOT, script), ...words];
   const child = spawn(flags.node ?? process.execPath, command, { stdio: ["ignore", "pipe", "inherit"], timeout: PROGRAM_MS_MAX });
   const [output, [status]] = await Promise.all([text(child.stdout), once(child, "exit")]);
   if (status !== 0) {
@@ -123,7 +123,7 @@ async function measureRows(): Promise<void> {
 }
 
 async function measureWide(): Promise<void> {
-  console.log(await run("bench/wide/main.js", flags.trial ? ["--trial"] : flags.write ? ["--write"] : []));
+  console.log(await run("bench/wide/main.ts", flags.trial ? ["--trial"] : flags.write ? ["--write"] : []));
 }
 
 /** Each scenario saves its own output, which the page links. Patroni mostly waits, so it runs on both stores at the same time. */
@@ -132,7 +132,7 @@ async function playScenarios(): Promise<void> {
   for (const name of ["Kubernetes", "Patroni"]) {
     const script = name.toLowerCase();
     const on = (store: string): Promise<string> =>
-      run(`test/tools/real/${script}.js`, [`--store=${store}`, ...(flags.write ? ["--write"] : [])]);
+      run(`test/tools/real/${script}.ts`, [`--store=${store}`, ...(flags.write ? ["--write"] : [])]);
     const [ours, theirs] = name === "Patroni" ? await bothOf(on("synod"), on("etcd")) : [await on("synod"), await on("etcd")];
     all.push({ name, synod: ours, etcd: theirs });
   }

@@ -3,13 +3,12 @@
  * scripts/prepare.js chooses what to build. The packages hold the same files that the tests run.
  */
 import { appendFileSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { basename, dirname, join, relative, sep } from "node:path";
-import { fileURLToPath } from "node:url";
+import { dirname, join, relative, sep } from "node:path";
 import { build, transform } from "esbuild";
 
-const root = join(dirname(fileURLToPath(import.meta.url)), "..");
+const root = join(import.meta.dirname, "..");
 /** For every bundle and every file that is built. */
-export const COMMON = { absWorkingDir: root, format: "esm", platform: "node", target: "node20", logLevel: "warning" };
+export const COMMON = { absWorkingDir: root, format: "esm", platform: "node", target: "node26", logLevel: "warning" };
 const FOR_BROWSERS = {
   ...COMMON,
   platform: "browser",
@@ -21,12 +20,12 @@ const FOR_BROWSERS = {
   jsx: "automatic",
   jsxImportSource: "preact",
 };
-const CLIENT = "src/client/index.ts";
+export const CLIENT = "src/client/index.ts";
 /** The sources of `synod` and `synod/client`, by the name of their file in dist/synod. */
-const MODULES = { index: "src/main/embedded/index.ts", client: CLIENT };
+export const MODULES = { index: "src/main/embedded/index.ts", client: CLIENT };
 const LOADER = "src/tools/programs/loader.ts";
 const LIBRARIES = "src/tools/archive/bucket/libraries.ts";
-const CLIENT_DIST = "packages/client/dist";
+export const CLIENT_DIST = "packages/client/dist";
 
 /**
  * esbuild makes one file for each set of commands that share code, and each file costs `synod get` over a millisecond. This plugin lets
@@ -42,7 +41,7 @@ const FEW_FILES_AT_START = {
         : undefined,
     );
     plugin.onLoad({ filter: /./, namespace: "lazy" }, ({ path }) => ({
-      contents: `import "./tools/programs/store-program.js"; export * from ${JSON.stringify(`./${path}`)};`,
+      contents: `import "./tools/programs/store-program.ts"; export * from ${JSON.stringify(`./${path}`)};`,
       resolveDir: sources,
     }));
   },
@@ -70,7 +69,7 @@ const ONLY_USED_BUILTINS = {
 const LIBRARIES_APART = {
   name: "libraries-apart",
   setup(plugin) {
-    plugin.onResolve({ filter: /^\.\/libraries\.js$/ }, ({ resolveDir }) =>
+    plugin.onResolve({ filter: /^\.\/libraries\.ts$/ }, ({ resolveDir }) =>
       resolveDir === join(root, dirname(LIBRARIES)) ? { path: "./s3-libraries.cjs", external: true } : undefined,
     );
   },
@@ -183,34 +182,6 @@ function restoreConstants(code) {
   return code.replace(/^var (?=[A-Z][A-Z\d_]* = )/gm, "const ");
 }
 
-/** Adds the types of `synod` and `synod/client` to dist/synod. */
-export async function declareModules() {
-  await Promise.all(Object.entries(MODULES).map(([name, entry]) => declare(entry, `dist/synod/${name}`)));
-}
-
-/** Adds the types of the library to packages/client/dist. */
-export async function declareClient() {
-  await declare(CLIENT, `${CLIENT_DIST}/index`);
-}
-
-/**
- * Writes the types of the module `entry` as one file without imports: `stem`.d.cts for `require`, which `stem`.d.ts re-exports.
- * They may refer only to the files that the entry re-exports with `*`.
- */
-async function declare(entry, stem) {
-  const { default: ts } = await import("typescript");
-  const declarationsOf = (path) => {
-    const own = ts.transpileDeclaration(readFileSync(join(root, path), "utf8"), {}).outputText;
-    return [...[...own.matchAll(/\* from "(.+)\.js"/g)].flatMap(([, name]) => declarationsOf(join(dirname(path), `${name}.ts`))), own];
-  };
-  const text = declarationsOf(entry)
-    .join("")
-    .replace(/(?<=^export declare class .*\n)( +\[Symbol\.\w+\]: .*\n)+/gm, "") // the transpiler repeats such methods as properties
-    .replace(/^(import|export) .* from "\..*";\n/gm, "");
-  writeFileSync(join(root, `${stem}.d.cts`), text);
-  writeFileSync(join(root, `${stem}.d.ts`), `export * from "./${basename(stem)}.cjs";\n`);
-}
-
 /** Makes dist/console, the web page: a few static files, which a server sends as they are. */
 export async function buildConsole() {
   const outdir = "dist/console";
@@ -235,31 +206,6 @@ export async function buildSimulator() {
   ]);
   rewrite(`${outdir}/main.js`, restoreConstants);
   appendFileSync(join(root, outdir, "page.js"), `/*\n${licencesOf(page.metafile)}*/\n`); // pages are passed on
-}
-
-/** Makes every source, test and benchmark a file of its own at the same place below dist/. */
-export async function transpile() {
-  const folders = ["src", "sim", "test", "bench"];
-  for (const folder of folders) {
-    rmSync(join(root, "dist", folder), { recursive: true, force: true });
-  }
-  const entryPoints = folders.flatMap((folder) =>
-    readdirSync(join(root, folder), { recursive: true })
-      .filter((name) => name.endsWith(".ts"))
-      .map((name) => join(folder, name)),
-  );
-  await build({ ...COMMON, entryPoints, outdir: "dist", outbase: ".", sourcemap: true });
-  await transpileConsole();
-}
-
-/** The logic of the web page and its tests, for Node. They are beside dist/console, which holds the page itself; components are not among them. */
-async function transpileConsole() {
-  const outdir = "dist/console-logic";
-  rmSync(join(root, outdir), { recursive: true, force: true });
-  const entryPoints = readdirSync(join(root, "console"), { recursive: true })
-    .filter((name) => name.endsWith(".ts") && !name.endsWith(".d.ts"))
-    .map((name) => join("console", name));
-  await build({ ...COMMON, entryPoints, outdir, outbase: "console", sourcemap: true });
 }
 
 /** The licence texts of all packages in a bundle, which those licences require to be shipped with it. */

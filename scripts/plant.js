@@ -165,7 +165,7 @@ export function plant(bug) {
   }
   for (const name of bug.uses) {
     const exporter = exporterOf(bug, name);
-    const from = (path) => `./${relative(dirname(path), exporter).replace(/\.ts$/, ".js")}`;
+    const from = (path) => `./${relative(dirname(path), exporter)}`;
     for (const [path, text] of texts) {
       if (path !== exporter && !new RegExp(`^import .*\\b${name}\\b`, "m").test(text)) {
         texts.set(path, `import { ${name} } from "${from(path)}";\n${text}`);
@@ -228,8 +228,8 @@ export function typeErrors(bugs) {
 
 /** A bundled module must find its data files and its workers from its usual path. */
 function loaded(path, text) {
-  const url = pathToFileURL(join(root, "dist", relative(root, path).replace(/ts$/, "js"))).href;
-  return { contents: text.replaceAll("import.meta.url", () => JSON.stringify(url)), loader: "ts" };
+  const meta = { url: pathToFileURL(path).href, filename: path, dirname: dirname(path) };
+  return { contents: text.replace(/import\.meta\.(url|filename|dirname)/g, (_, name) => JSON.stringify(meta[name])), loader: "ts" };
 }
 
 /** Loads the sources with the bug, and for the checks those without it. */
@@ -238,7 +238,7 @@ function planting(texts) {
     name: "planting",
     setup({ onLoad, onResolve }) {
       onResolve({ filter: /^\./ }, ({ path: name, importer, namespace }) => {
-        const path = resolve(dirname(importer), name.replace(/\.js$/, ".ts"));
+        const path = resolve(dirname(importer), name);
         const isUnharmed = namespace === "unharmed" || (isWithin(CHECKS, importer) && isWithin(CHECKED, path) && !isWithin(SHARED, path));
         return isUnharmed ? { path, namespace: "unharmed" } : { path };
       });

@@ -1,7 +1,7 @@
 /**
  * Makes a checkout ready to run: checks Node, installs the dependencies that package-lock.json names where they are missing or out of
  * date, and builds the command and the web page. Runs before `npm start` and `npm test`.
- *   --all      also builds every source, test and benchmark
+ *   --all      also builds what tests and benchmarks run: the client's package and the simulator
  *   --package  builds the contents of the package synod; npm runs this when it packs, or installs from git.
  *              Git needs the script `prepare`, but npm warns of it in a tarball, so `prepack` takes it out and `postpack` puts it back
  *   --client   builds the contents of the package synod-client
@@ -74,16 +74,16 @@ console.error("Building ...");
 const build = await import("./build.js"); // imported late, because it needs the dependencies
 if (mode === "--client") {
   await build.buildClient();
-  await build.declareClient();
+  await (await import("./declare.js")).declareClient();
 } else if (mode === "--sim") {
   await build.buildSimulator();
 } else {
   await Promise.all([build.buildCommand(), build.buildConsole()]);
 }
 if (mode === "--package") {
-  await build.declareModules();
+  await (await import("./declare.js")).declareModules();
   undoLinkToClone();
 }
 if (mode === "--all") {
-  await Promise.all([build.transpile(), build.buildClient(), build.buildSimulator()]);
+  await Promise.all([build.buildClient(), build.buildSimulator()]);
 }

@@ -1,5 +1,5 @@
 /**
- * Runs the tests of the built tree under node's own runner: first those that only compute, then those with real servers.
+ * Runs the tests under node's own runner: first those that only compute, then those with real servers.
  *
  *   npm test                everything but the files named *.slow.test.ts and the tests marked SLOW, as a short run
  *   npm run test:slow       only those files, whole
@@ -17,7 +17,7 @@ import { accessSync, constants, rmSync, statfsSync, writeFileSync } from "node:f
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { costOf, recordCosts } from "./test/costs.js";
-import { GROUPS, hasPatientServers, jobsOf, testFiles } from "./test/jobs.js";
+import { GROUPS, hasPatientServers, jobsOf, ROOT, testFiles } from "./test/jobs.js";
 import { runJob } from "./test/run-job.js";
 import { runWeighted } from "./test/schedule.js";
 
@@ -55,6 +55,8 @@ function setEnvironment(tier, isShort) {
   const { env } = process;
   env.TEST_QUICK = tier === "quick" ? "1" : "";
   env.TEST_SHORT = isShort ? "1" : "";
+  // Stripping the types of all sources anew would double the start of each file.
+  env.NODE_COMPILE_CACHE = join(ROOT, "node_modules/.cache/tests");
   env.TEST_DISK_TMPDIR = tmpdir();
   env.AWS_EC2_METADATA_DISABLED = "true"; // no test may ask for the role of the machine that runs it
   // A sync of a server waits for all that others have written to its disk.

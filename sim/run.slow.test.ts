@@ -107,7 +107,7 @@ test("another version of Node runs the same", {
   ok(OTHER_NODE !== undefined);
   const version = spawnSync(OTHER_NODE, ["--version"], { encoding: "utf8" }).stdout.trim();
   notEqual(version.split(".")[0], process.version.split(".")[0], "SYNOD_OTHER_NODE is another major version");
-  const script = fileURLToPath(new URL("./testing/print-traces.js", import.meta.url));
+  const script = fileURLToPath(new URL("./testing/print-traces.ts", import.meta.url));
   const { stdout, stderr } = spawnSync(OTHER_NODE, [script, ...TRACED.map(String)], { encoding: "utf8" });
   const own: string[] = [];
   for (const seed of TRACED) {

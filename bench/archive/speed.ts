@@ -43,7 +43,7 @@ const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- arc
 const sizes = flags.megabytes.split(",").map((text) => numberOf("megabytes", text, { min: 1, max: 4000, isWhole: true }));
 const steadyMs = 1000 * numberOf("seconds", flags.seconds, { min: 1, max: 3600, isWhole: true });
 const size = numberOf("servers", flags.servers, { min: 1, max: 5, isWhole: true });
-const generator = fork(fileURLToPath(new URL("../common/load/generator.js", import.meta.url)));
+const generator = fork(fileURLToPath(new URL("../common/load/generator.ts", import.meta.url)));
 
 /** Puts a second, at full speed unless `everyMs` sets the pace. */
 async function load(servers: Servers, timing: Pick<Job, "warmUpMs" | "measureMs" | "everyMs">): Promise<number> {

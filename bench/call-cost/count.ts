@@ -56,7 +56,7 @@ function programOf({ root, folder, tool }: CountOptions): string[] {
   return [
     ...["env", "-u", "NODE_EXTRA_CA_CERTS", `LD_PRELOAD=${library}`, `COUNTS_FOLDER=${folder}`, `COUNTS_PROFILE=${tool === "profiler"}`],
     ...(tool === "valgrind" ? ["valgrind", "--tool=callgrind", "--instr-atstart=no", `--callgrind-out-file=${folder}/%p.callgrind`] : []),
-    ...[process.execPath, ...V8_FLAGS, HEAP_FLAG, "--import", new URL("heap-probe.js", import.meta.url).href],
+    ...[process.execPath, ...V8_FLAGS, HEAP_FLAG, "--import", new URL("heap-probe.ts", import.meta.url).href],
     ...[scriptOf(root), "server"],
   ];
 }

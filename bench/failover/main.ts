@@ -9,7 +9,7 @@ import { draw } from "./picture.ts";
 import { runExperiment } from "./run.ts";
 import { headline, sparkline, summarize } from "./summary.ts";
 
-const README_PICTURE = fileURLToPath(new URL("../../../docs/images/coordinator-killed.svg", import.meta.url));
+const README_PICTURE = fileURLToPath(new URL("../../docs/images/coordinator-killed.svg", import.meta.url));
 const PICTURE = process.argv.includes("--write") ? README_PICTURE : resolve("synod-demo.svg");
 const COLUMNS = 72;
 

@@ -1,4 +1,4 @@
-/** A process that floods one port until it is ended: `attacker.js API PORT NAME`. A connection that the server closes is opened anew. */
+/** A process that floods one port until it is ended: `attacker.ts API PORT NAME`. A connection that the server closes is opened anew. */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";

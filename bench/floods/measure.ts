@@ -46,7 +46,7 @@ async function measure(system: System, attack: Attack, generator: ChildProcess, 
     timer = setInterval(() => {
       highest = Math.max(highest, residentBytes(pid));
     }, SAMPLE_MS);
-    attacker = fork(script("attacker.js"), [system.protocol.api, String(port), attack.name]);
+    attacker = fork(script("attacker.ts"), [system.protocol.api, String(port), attack.name]);
     const reply = await run(generator, { ...job, everyMs: PUT_EVERY_MS });
     const noticed = "error" in reply ? `failed: ${reply.error}` : `${reply.outcome.p99Ms.toFixed(1)} ms`;
     return `${Math.round(before / MIB)} → ${Math.round(highest / MIB)} MiB | ${noticed}`;
@@ -61,7 +61,7 @@ async function measure(system: System, attack: Attack, generator: ChildProcess, 
 
 /** The table, as Markdown. */
 export async function measureFloods(systems: readonly System[], floodMs: number): Promise<string> {
-  const generator = fork(script("../common/load/generator.js"));
+  const generator = fork(script("../common/load/generator.ts"));
   const heads = systems.map(({ name }) => `${name}: memory | p99 of puts`);
   const lines = [`| flood | ${heads.join(" | ")} |`, `|---|${"---|---|".repeat(systems.length)}`];
   for (const attack of ATTACKS) {

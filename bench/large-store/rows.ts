@@ -42,7 +42,7 @@ async function reportOf<Report>(child: ChildProcess, order: Order | Reading): Pr
 }
 
 function readInProcess(reading: Reading): Promise<Read> {
-  const child = forked("readers.js");
+  const child = forked("readers.ts");
   return reportOf<Read>(child, reading).finally(() => child.kill());
 }
 
@@ -72,7 +72,7 @@ async function* readers(store: Store, size: number): AsyncGenerator<Figure> {
 async function* writers(store: Store, size: number, inFlight: number): AsyncGenerator<Figure> {
   const calls = { connections: 1, streams: Math.ceil(inFlight * size), keys: 1000, valueBytes: 256, putShare: 1, mayFail: true };
   const job: Job = { api: "etcd", isEncrypted: false, ports: [store.port], pids: [], warmUpMs: 0, measureMs: loadMs(size), ...calls };
-  const generator = forked("../common/load/generator.js"); // the warm-up is for its code too
+  const generator = forked("../common/load/generator.ts"); // the warm-up is for its code too
   const write = (streams: number) => (): Promise<Reply> => reportOf(generator, { id: 1, job: { ...job, streams } });
   const warmUp = write(Math.min(job.streams, WARM_UP_PUTS));
   const [noticed, reply] = await politelyBeside(store.address, write(job.streams), warmUp).finally(() => generator.kill());

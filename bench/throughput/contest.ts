@@ -53,7 +53,7 @@ const REST_MS = 15_000;
 const MANY_KEYS = 10_000;
 
 export class Contest {
-  private readonly generator: ChildProcess = fork(fileURLToPath(new URL("../common/load/generator.js", import.meta.url)));
+  private readonly generator: ChildProcess = fork(fileURLToPath(new URL("../common/load/generator.ts", import.meta.url)));
   private readonly pace: Pace;
   private readonly jobs = new Map<number, (reply: Reply) => void>();
   private jobsSent = 0;

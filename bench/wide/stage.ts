@@ -19,7 +19,7 @@ export type StageOptions = {
 };
 
 function withProfiler(system: System, folder: string): System {
-  const variables = [`NODE_OPTIONS=--import=${new URL("profiler.js", import.meta.url)}`, `WIDE_PROFILES=${folder}`];
+  const variables = [`NODE_OPTIONS=--import=${new URL("profiler.ts", import.meta.url)}`, `WIDE_PROFILES=${folder}`];
   return { ...system, options: { ...system.options, program: ["env", ...variables, ...(system.options.program ?? [])] } };
 }
 

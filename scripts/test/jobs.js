@@ -1,9 +1,8 @@
 /** Chooses the test files of a run, and divides them into jobs. A job is one process: `{ name, files }`. */
-import { readdirSync, readFileSync } from "node:fs";
-import { join, relative } from "node:path";
-import { fileURLToPath } from "node:url";
+import { globSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 
-export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
+export const ROOT = join(import.meta.dirname, "../..");
 
 /** Quick unit tests share a process, in which their code is loaded and compiled once. The first pattern that matches names it. */
 const SHARED = {
@@ -39,17 +38,6 @@ export const PARTS = {
 const partOf = (file) => Object.keys(PARTS).find((name) => PARTS[name].test(file));
 const isSlow = (file) => file.endsWith(".slow.test.ts");
 
-/** The source of a built file, relative to the checkout. */
-function sourceOf(path) {
-  return relative(join(ROOT, "dist"), path)
-    .replace(/^console-logic/, "console")
-    .replace(/\.js$/, ".ts");
-}
-
-export function builtOf(source) {
-  return join(ROOT, "dist", source.replace(/^console/, "console-logic").replace(/\.ts$/, ".js"));
-}
-
 /** Whether short runs leave the file out, as its first line may ask. */
 export const isOnlyInFull = (file) => readFileSync(join(ROOT, file), "utf8").startsWith("// Only in a full run.\n");
 
@@ -57,12 +45,10 @@ export const isOnlyInFull = (file) => readFileSync(join(ROOT, file), "utf8").sta
 export const hasPatientServers = ({ name }) =>
   WITH_SERVERS.test(name) && !readFileSync(join(ROOT, name), "utf8").includes("useDefaultTimeouts(");
 
-/** The sources of the tests to run, and how many more a full run would have. `tier` is "quick", "slow" or "all". */
+/** The tests to run, and how many more a full run would have. `tier` is "quick", "slow" or "all". */
 export function testFiles({ tier, patterns, isShort, group, part }) {
-  const chosen = ["test", "src", "console-logic", "sim"]
-    .flatMap((folder) => readdirSync(join(ROOT, "dist", folder), { recursive: true }).map((name) => join("dist", folder, name)))
-    .filter((path) => path.endsWith(".test.js") && patterns.every((pattern) => path.includes(pattern)))
-    .map((path) => sourceOf(join(ROOT, path)))
+  const chosen = globSync("{test,src,console,sim}/**/*.test.ts", { cwd: ROOT })
+    .filter((file) => patterns.every((pattern) => file.includes(pattern)))
     .filter((file) => tier === "all" || isSlow(file) === (tier === "slow"))
     .filter((file) => group === undefined || GROUPS[group].test(file))
     .filter((file) => part === undefined || partOf(file) === part)

@@ -1,13 +1,12 @@
-/** Runs one process of tests, and reports what became of them in terms of the sources. */
+/** Runs one process of tests, and reports what became of them. */
 import { subscribe } from "node:diagnostics_channel";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { SourceMap } from "node:module";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join, relative, resolve } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { run } from "node:test";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { pathToFileURL } from "node:url";
 import { inspect } from "node:util";
-import { builtOf, ROOT } from "./jobs.js";
+import { ROOT } from "./jobs.js";
 
 /** A process that takes longer than this hangs, even on a busy machine. */
 const JOB_MS_MAX = 900_000;
@@ -35,24 +34,6 @@ subscribe("child_process", ({ process: child }) =>
   }),
 );
 
-/** `file:line` in the sources for a place in a built file, or undefined. Lines and columns count from 1. */
-function placeInSource(built, line, column) {
-  const path = built.startsWith("file:") ? fileURLToPath(built) : built;
-  if (line === undefined || !existsSync(`${path}.map`)) {
-    return undefined;
-  }
-  const { originalSource, originalLine } = new SourceMap(JSON.parse(readFileSync(`${path}.map`, "utf8"))).findEntry(line - 1, column - 1);
-  return originalSource && `${relative(ROOT, resolve(dirname(path), originalSource))}:${originalLine + 1}`;
-}
-
-/** Lets the stacks in `text` name the sources. Node's --enable-source-maps would make every test file read all of its maps at its start. */
-function withSources(text) {
-  return text.replace(
-    /(file:\/\/\/\S+\.js):(\d+):(\d+)/g,
-    (all, url, line, column) => placeInSource(url, Number(line), Number(column)) ?? all,
-  );
-}
-
 /** Runs the program at `path`, and adds its tests to `result`. */
 export async function runProgram(path, name, result) {
   const startedAt = performance.now();
@@ -60,7 +41,8 @@ export async function runProgram(path, name, result) {
   let hasFailed = false;
   const events = { "test:enqueue": 0, "test:pass": 0 };
   for await (const { type, data } of run({ files: [path], timeout: JOB_MS_MAX })) {
-    const place = () => placeInSource(data.file ?? path, data.line, data.column) ?? name;
+    const place = () =>
+      (data.file === undefined || data.file === path ? name : relative(ROOT, data.file)) + (data.line === undefined ? "" : `:${data.line}`);
     if (type in events && resolve(data.name) !== path) {
       events[type]++;
     }
@@ -73,7 +55,7 @@ export async function runProgram(path, name, result) {
     } else if (type === "test:fail" && data.details.error.failureType !== "subtestsFailed") {
       const { error } = data.details;
       hasFailed = true;
-      result.failed.push(`FAILED ${place()}: ${data.name}\n${withSources(inspect(error.cause ?? error))}\n`);
+      result.failed.push(`FAILED ${place()}: ${data.name}\n${inspect(error.cause ?? error)}\n`);
       console.log(`       fails: ${place()}: ${data.name}`);
     } else if (type === "test:stdout" || type === "test:stderr" || type === "test:diagnostic") {
       output += `${data.message.trimEnd()}\n`;
@@ -85,7 +67,7 @@ export async function runProgram(path, name, result) {
     result.failed.push(`FAILED ${name}: its process ended after ${events["test:pass"]} of ${events["test:enqueue"]} tests\n`);
   }
   if (hasFailed) {
-    result.printed.push(`Printed by ${name}:\n${withSources(output)}`);
+    result.printed.push(`Printed by ${name}:\n${output}`);
   }
   result.costs[name] = [(performance.now() - startedAt) / 1000, cpuSeconds.get(path) ?? Number.NaN];
   const [wall, cpu] = result.costs[name].map((seconds) => (Number.isNaN(seconds) ? "?" : seconds.toFixed(1)).padStart(6));
@@ -95,10 +77,10 @@ export async function runProgram(path, name, result) {
 /** Runs the job, adds its tests to `result`, and prints its line. Several files run as one program that imports them all. */
 export async function runJob({ name, files }, result) {
   if (files.length === 1) {
-    return runProgram(builtOf(files[0]), name, result);
+    return runProgram(join(ROOT, files[0]), name, result);
   }
   const folder = mkdtempSync(join(tmpdir(), "synod-tests-"));
   const path = join(folder, "all.test.mjs");
-  writeFileSync(path, files.map((file) => `import ${JSON.stringify(pathToFileURL(builtOf(file)))};\n`).join(""));
+  writeFileSync(path, files.map((file) => `import ${JSON.stringify(pathToFileURL(join(ROOT, file)))};\n`).join(""));
   await runProgram(path, name, result).finally(() => rmSync(folder, { recursive: true }));
 }

@@ -25,7 +25,7 @@ import { slot } from "../../src/paxos/terms/ids.ts";
 import { TestCluster } from "../testing/test-cluster.ts";
 import type { Ending } from "./call.ts";
 
-const TABLE = new URL("../../../sim/api/waiting.txt", import.meta.url);
+const TABLE = new URL("waiting.txt", import.meta.url);
 const SETTINGS = { requestTimeoutMs: 5000, quorum: "majority" } as const;
 const DEADLINE_MS = 12_000;
 

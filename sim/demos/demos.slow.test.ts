@@ -1,7 +1,7 @@
 // Only in a full run.
 /**
  * The demonstrations, whole: what is told under each rule is recorded in testdata/ and compared byte for byte, and what it must show is
- * asserted apart from its words. To record again: `node dist/sim/demos/demos.slow.test.js --rewrite`, then read the difference.
+ * asserted apart from its words. To record again: `node sim/demos/demos.slow.test.ts --rewrite`, then read the difference.
  */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -12,7 +12,7 @@ import { plantedSimulator } from "../testing/planter.ts";
 import type { Demo, QuorumRule } from "./demo.ts";
 import type { DemoEnd } from "./run-demo.ts";
 
-const ROOT = new URL("../../../", import.meta.url);
+const ROOT = new URL("../../", import.meta.url);
 const FOLDER = new URL("sim/demos/testdata/", ROOT);
 /** The planted bug that is the unsafe rule. */
 const LIVE_RULE = "live-quorum";

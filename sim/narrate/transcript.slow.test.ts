@@ -1,6 +1,6 @@
 /**
  * A failing seed of a planted bug gives the recorded trace byte for byte, and shrinks. Each file in testdata/ has the run above a rule and
- * its last lines below. To record again: `node dist/sim/narrate/transcript.slow.test.js --rewrite`.
+ * its last lines below. To record again: `node sim/narrate/transcript.slow.test.ts --rewrite`.
  */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import type * as simulator from "../simulator.ts";
 import { drain } from "../testing/drain.ts";
 import { plantedSimulator } from "../testing/planter.ts";
 
-const ROOT = new URL("../../../", import.meta.url);
+const ROOT = new URL("../../", import.meta.url);
 const FOLDER = new URL("sim/narrate/testdata/", ROOT);
 const RULE = "----\n";
 /** Lines of a transcript that are committed. */

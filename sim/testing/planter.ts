@@ -16,7 +16,7 @@ export type Planter = {
 export type Bug = { readonly name: string; readonly file: string; readonly breaks: string; readonly test: string | null };
 
 /** The root of the checkout. */
-export const REPOSITORY = new URL("../../../", import.meta.url);
+export const REPOSITORY = new URL("../../", import.meta.url);
 
 /** Imports scripts/plant.js. */
 export async function loadPlanter(): Promise<Planter> {

@@ -18,7 +18,7 @@ test("WebAssembly mixes all whole steps of a long input", () => {
 test("a runtime without WebAssembly gets the same hashes, at any length and offset", () => {
   const script = `
     delete globalThis.WebAssembly;
-    const { hashBytes } = await import(${JSON.stringify(import.meta.resolve("./hash64.js"))});
+    const { hashBytes } = await import(${JSON.stringify(import.meta.resolve("./hash64.ts"))});
     console.log(JSON.stringify((${hashesBy})(hashBytes, ${LONG_BYTES})));`;
   const portable = JSON.parse(execFileSync(process.execPath, ["--input-type=module", "-e", script], { encoding: "utf8" }));
   assert.deepEqual(hashesBy(hashBytes, LONG_BYTES), portable);

@@ -14,7 +14,7 @@ import type { Security } from "./tls/client.ts";
 
 const BYTES = 3_000_000;
 const WINDOWS = [70_000, 200_000, 900_000];
-const pem = (name: string): string => readFileSync(new URL(`../../../src/grpc/testdata/${name}.pem`, import.meta.url), "utf8");
+const pem = (name: string): string => readFileSync(new URL(`testdata/${name}.pem`, import.meta.url), "utf8");
 
 /** Widens the windows while the other end waits for them, and then counts what `stream` brings. */
 async function widenAndRead(session: Http2Session, stream: NodeJS.ReadableStream): Promise<number> {

@@ -25,7 +25,7 @@ import { CLOSED_EARLY, REFUSED } from "./tls/reasons.ts";
 import { parseSecrets, type Secret, secretOf } from "./tls/secret.ts";
 import { TlsServer, type TlsServerOptions } from "./tls/server.ts";
 
-const testdata = fileURLToPath(new URL("../../../src/grpc/testdata", import.meta.url));
+const testdata = fileURLToPath(new URL("testdata", import.meta.url));
 const pem = (name: string): string => readFileSync(join(testdata, `${name}.pem`), "utf8");
 const pairOf = (name: string): KeyPair => ({ cert: pem(name), key: pem(`${name}-key`) });
 const secretNumber = (number: number): Secret => secretOf(new Uint8Array(32).fill(number));

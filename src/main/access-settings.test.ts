@@ -177,7 +177,7 @@ test("the servers of synod up cause no warning, and need no flag", () => {
 });
 
 test("the servers of the compose file cause no warning", () => {
-  const file = parse(readFileSync(new URL("../../../deploy/compose.yaml", import.meta.url), "utf8"), { merge: true });
+  const file = parse(readFileSync(new URL("../../deploy/compose.yaml", import.meta.url), "utf8"), { merge: true });
   const services: ReadonlyArray<{ command: string; environment: Environment }> = Object.values(file.services);
   const rows = rowsOf(services.map(({ command, environment }) => configOf(command, environment)));
   deepEqual(

@@ -1,17 +1,15 @@
 /**
  * The protocol's cases as dialogues: each file of testdata/ holds commands and, below a rule, what the real core said. A
- * difference fails; to record anew: `node dist/src/paxos/transcript.test.js --rewrite`, then read the difference.
+ * difference fails; to record anew: `node src/paxos/transcript.test.ts --rewrite`, then read the difference.
  */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { runTranscript } from "./testing/transcript.ts";
 import { formatSections, parseSections } from "./testing/transcript-file.ts";
 
-/** The sources lie beside dist/ under the same path. */
-const folder = join(dirname(fileURLToPath(import.meta.url)), "../../../src/paxos/testdata");
+const folder = join(import.meta.dirname, "testdata");
 const isRewriting = process.argv.includes("--rewrite");
 
 for (const file of readdirSync(folder).filter((name) => name.endsWith(".txt"))) {

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 
-const LAUNCHER = fileURLToPath(new URL("../../../bin/synod.cjs", import.meta.url));
-const TESTDATA = fileURLToPath(new URL("../../../src/tools/common/linearizability/testdata/", import.meta.url));
+const LAUNCHER = fileURLToPath(new URL("../../bin/synod.cjs", import.meta.url));
+const TESTDATA = fileURLToPath(new URL("common/linearizability/testdata/", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "synod-history-"));
 after(() => rmSync(folder, { recursive: true }));
 

@@ -12,7 +12,7 @@ import { fileURLToPath } from "node:url";
 import { commandTimeouts } from "./timeouts.ts";
 
 /** The checkout. */
-export const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
+export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** The command as users run it. It gives Node a larger heap than `SYNOD_SCRIPT` alone has. */
 export const SYNOD = join(ROOT, "bin", "synod");
 /** The file that `SYNOD` has `node` run. */
@@ -56,7 +56,7 @@ export const NO_AWS = { AWS_EC2_METADATA_DISABLED: "true", AWS_CONFIG_FILE: "/no
 /** Settings from the user's environment or the test runner must not reach the command. */
 function environment(extra: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(
-    ([name]) => !/^(SYNOD_|ETCDCTL_|AWS_|NODE_TEST_CONTEXT$|NODE_OPTIONS$|FORCE_COLOR$)/.test(name),
+    ([name]) => !/^(SYNOD_|ETCDCTL_|AWS_|NODE_TEST_CONTEXT$|NODE_OPTIONS$|NODE_COMPILE_CACHE$|FORCE_COLOR$)/.test(name),
   );
   const usual = { NO_COLOR: "1", XDG_CONFIG_HOME: "/no/contexts", SYNOD_SECRET: SECRET, SYNOD_FOUNDING_WAIT_MS: "0" };
   return { ...Object.fromEntries(kept), ...usual, ...NO_AWS, ...commandTimeouts(), ...extra };

@@ -9,7 +9,7 @@ type Variables = Readonly<Record<string, string>>;
 const OF_SERVERS = { SYNOD_SUSPECT_MS: "3000", SYNOD_GRANT_MS: "3000" };
 const OF_COMMANDS = { SYNOD_DIAL_TIMEOUT: "30s", SYNOD_COMMAND_TIMEOUT: "30s" };
 
-let isPatient = process.argv[1]?.endsWith(".test.js") ?? false;
+let isPatient = process.argv[1]?.endsWith(".test.ts") ?? false;
 
 /** For a file that tests failover or leases: its servers and commands have the timeouts that users get. */
 export function useDefaultTimeouts(): void {

@@ -273,7 +273,7 @@ for (const [what, say, connections] of MORE_ROOM) {
 test("a process ends while its client is idle, but not before an answer", async (context) => {
   const server = await serve(context, (stream) => setTimeout(() => answer(stream), 100));
   const program = `
-    import { Putter } from ${JSON.stringify(new URL("../testing/putter.js", import.meta.url).href)};
+    import { Putter } from ${JSON.stringify(new URL("../testing/putter.ts", import.meta.url).href)};
     const store = new Putter(["${server.endpoint}"], { timeoutMs: 60_000 });
     store.put("a", "1").then(() => console.log("stored"));`;
   const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program], { timeout: 30_000 });

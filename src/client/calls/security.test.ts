@@ -11,7 +11,7 @@ import { connect } from "../connect.ts";
 import { failure } from "../testing/failure.ts";
 import { startFakeServer } from "../testing/fake-server.ts";
 
-const testdata = fileURLToPath(new URL("../../../../src/grpc/testdata", import.meta.url));
+const testdata = fileURLToPath(new URL("../../grpc/testdata", import.meta.url));
 const file = (name: string): Buffer => readFileSync(join(testdata, `${name}.pem`));
 const pem = (name: string): string => file(name).toString();
 const OWN = { ca: pem("ca"), cert: pem("client"), key: pem("client-key") };

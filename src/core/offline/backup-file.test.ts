@@ -237,16 +237,16 @@ test("a restore keeps users, hashes and the switch, and ends all tokens, also fr
   const used = storeWith({ ann: [permit("read", "a")] });
   manage(used, { kind: "login", user: idOf(used, "root"), passwordRevision: 2, digest: "token" });
   assert.equal(used.auth.tokens.size, 1);
-  for (const of of [founded, used]) {
+  for (const store of [founded, used]) {
     const disk = newDisk();
-    await writeBackup(disk.fileSystem(), FILE, streamOf(partsOf(of, { ...atLevel(CONFIGURATION, 10), origin })));
+    await writeBackup(disk.fileSystem(), FILE, streamOf(partsOf(store, { ...atLevel(CONFIGURATION, 10), origin })));
     await restoreBackup({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS });
     const { storage } = await openWorld(disk, 1, { directory: "/new" });
     const { durable } = storage;
     const state = durable.snapshot === null ? Store.empty() : await loadStore(storage.snapshots, durable.snapshot, Store.restore());
     takeOrigin(state, durable);
-    state.applyBatch(of.appliedSlot + 1, durable.learned.get(slot(of.appliedSlot + 1))?.payload ?? new Uint8Array(0), DEAF, 10);
-    assert.deepEqual([listUsers(state.auth), state.auth.tokens.size], [listUsers(of.auth), 0]);
+    state.applyBatch(store.appliedSlot + 1, durable.learned.get(slot(store.appliedSlot + 1))?.payload ?? new Uint8Array(0), DEAF, 10);
+    assert.deepEqual([listUsers(state.auth), state.auth.tokens.size], [listUsers(store.auth), 0]);
     await storage.close();
   }
 });

@@ -7,7 +7,7 @@ import tls from "node:tls";
 import { openSocket, type Security } from "./client.ts";
 import { secretOf } from "./secret.ts";
 
-const pem = (name: string) => readFileSync(new URL(`../../../../src/grpc/testdata/${name}.pem`, import.meta.url), "utf8");
+const pem = (name: string) => readFileSync(new URL(`../testdata/${name}.pem`, import.meta.url), "utf8");
 
 test("dials with equal settings share a context, unless they trust Node's own authorities", async (t) => {
   const server = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import type { Worker } from "node:worker_threads";
 import type { Crypto } from "../../core/ports/crypto.ts";
 import type { BcryptJob } from "./bcrypt-worker.ts";
+import { startThread } from "./threads.ts";
 
 /** An idle thread ends after this, and gives back its 10 MB. */
 const IDLE_MS = 30_000;
@@ -21,10 +22,8 @@ export class NodeCrypto implements Crypto {
   }
 
   async bcrypt(password: string, salt: string | number): Promise<string> {
-    const { Worker } = process.getBuiltinModule("node:worker_threads"); // on demand: it would delay each start
     clearTimeout(this.idle);
-    // The flags of a program that embeds the server are not for this thread.
-    this.worker ??= new Worker(new URL("./bcrypt-worker.js", import.meta.url), { execArgv: [], env: {} });
+    this.worker ??= startThread("bcrypt-worker");
     const { worker } = this;
     const ended = new AbortController();
     const onExit = (): void => ended.abort();

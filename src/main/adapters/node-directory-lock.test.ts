@@ -103,7 +103,7 @@ test("a holder waits for a descriptor before it judges its lock", { skip }, asyn
     try { for (;;) open.push(openSync(".")); } catch {}
     setTimeout(() => open.map((one) => closeSync(one)), 100);
     console.log(await lock.isHeld());`;
-  const node = [process.execPath, "--input-type=module", "-e", program, new URL("./node-directory-lock.js", import.meta.url).href];
+  const node = [process.execPath, "--input-type=module", "-e", program, new URL("./node-directory-lock.ts", import.meta.url).href];
   assert.equal(execFileSync("sh", ["-c", 'ulimit -n 100 && exec "$@"', "sh", ...node], { cwd: place(t), encoding: "utf8" }), "false\n");
 });
 

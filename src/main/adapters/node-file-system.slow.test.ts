@@ -96,7 +96,7 @@ type Child = { readonly process: ChildProcess; readonly line: () => Promise<stri
 
 /** A process with the storage of `directory`, and its lines one by one. */
 function startChild(directory: string, mode: "hold" | "write"): Child {
-  const script = fileURLToPath(new URL("./testing/storage-child.js", import.meta.url));
+  const script = fileURLToPath(new URL("./testing/storage-child.ts", import.meta.url));
   const child = spawn(process.execPath, [script, directory, mode], { stdio: ["pipe", "pipe", "inherit"] });
   children.push(child);
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();

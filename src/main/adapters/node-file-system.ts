@@ -11,6 +11,7 @@ import type { DirectoryLock, File, FileSystem, OpenOptions } from "../../core/po
 import { FlushPace } from "./flush-pace.ts";
 import { lockDirectory } from "./node-directory-lock.ts";
 import type { Sha256Job } from "./sha256-worker.ts";
+import { startThread } from "./threads.ts";
 
 const { O_RDONLY, O_RDWR, O_CREAT, O_EXCL, O_DSYNC } = fs.constants;
 /** Only the server's user may read the files, which hold clients' data and the secrets of their sessions. */
@@ -131,9 +132,7 @@ class NodeFile implements File {
   }
 
   async sha256(end: number): Promise<Uint8Array> {
-    const { Worker } = process.getBuiltinModule("node:worker_threads"); // on demand: it would delay each start
-    const workerData: Sha256Job = { descriptor: this.descriptor, end };
-    const worker = new Worker(new URL("./sha256-worker.js", import.meta.url), { workerData, execArgv: [], env: {} });
+    const worker = startThread("sha256-worker", { descriptor: this.descriptor, end } satisfies Sha256Job);
     return await new Promise((resolve, reject) => worker.once("message", resolve).once("error", reject));
   }
 

@@ -16,7 +16,7 @@ import { TlsServer } from "../../grpc/tls/server.ts";
 import { address } from "../../paxos/terms/ids.ts";
 import { grpcPeerTransport } from "./grpc-peer-transport.ts";
 
-const pem = (name: string): string => readFileSync(new URL(`../../../../src/grpc/testdata/${name}.pem`, import.meta.url), "utf8");
+const pem = (name: string): string => readFileSync(new URL(`../../grpc/testdata/${name}.pem`, import.meta.url), "utf8");
 const pairOf = (name: string): KeyPair => ({ cert: pem(name), key: pem(`${name}-key`) });
 const SECRETS = [secretOf(new Uint8Array(32).fill(1))];
 const FIRST_FRAME = Buffer.from("the first frame");

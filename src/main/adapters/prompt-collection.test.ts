@@ -4,7 +4,7 @@ import { test } from "node:test";
 
 test("promptCollection brings a full collection under the heap flags of bin/synod", () => {
   const program = `
-    import { promptCollection } from ${JSON.stringify(import.meta.resolve("../../base/native.js"))};
+    import { promptCollection } from ${JSON.stringify(import.meta.resolve("../../base/native.ts"))};
     import { constants } from "node:perf_hooks";
     let left = 3;
     const onCollections = (list) => {

@@ -16,7 +16,7 @@ import {
   storeBytesWithin,
 } from "../../core/server/terms/memory.ts";
 
-const PAGE = readFileSync(new URL("../../../../docs/reference/limits.md", import.meta.url), "utf8");
+const PAGE = readFileSync(new URL("../../../docs/reference/limits.md", import.meta.url), "utf8");
 const ROWS = PAGE.replace(/\[(.*?)\]\(.*?\)/g, "$1")
   .split("\n")
   .map((line) =>

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { formatBytes, formatDuration, parseDuration } from "../../base/quantities.ts";
 import { SETTINGS, type Setting, settingsBySubject } from "./settings.ts";
 
-const PAGE = new URL("../../../../docs/reference/settings.md", import.meta.url);
+const PAGE = new URL("../../../docs/reference/settings.md", import.meta.url);
 const HEAD = "| Setting | Default | Values | Meaning |\n|---|---|---|---|\n";
 
 function amount({ kind }: Setting, value: number): string {
@@ -46,7 +46,7 @@ test("the page on settings is up to date", () => {
   if (process.argv.includes("--rewrite")) {
     writeFileSync(PAGE, fresh);
   } else {
-    assert.equal(page, fresh, "run: node dist/src/main/settings/settings-page.test.js --rewrite");
+    assert.equal(page, fresh, "run: node src/main/settings/settings-page.test.ts --rewrite");
   }
 });
 

@@ -23,7 +23,7 @@ import { exposureOf } from "../listeners.ts";
 import { CLIENT_SETTINGS, expiryText, PEER_SETTINGS, readCertificates } from "./certificate-files.ts";
 import { Credentials } from "./credentials.ts";
 
-const testdata = fileURLToPath(new URL("../../../../src/grpc/testdata", import.meta.url));
+const testdata = fileURLToPath(new URL("../../grpc/testdata", import.meta.url));
 const SECRET = "ab".repeat(32);
 const POLICY = { tlsMinVersion: "TLS1.2", tlsMaxVersion: "TLS1.3", cipherSuites: null } as const;
 

@@ -82,7 +82,7 @@ test("the files that version 0.1.0 exported give the bytes that it held", async 
   const everyByte = Array.from({ length: 256 }, (_, byte) => [Uint8Array.of(byte), Uint8Array.of(0xc3, byte)].map(textOf));
   const odd = ["k".repeat(1100), "<<", "# no: comment", "\ufeff\u2028\u0085\u202e💩", "null", " "].map((text) => [`.${text}`, text]);
   for (const format of ["json", "yaml"]) {
-    const path = `../../../../src/tools/keys/testdata/export-0.1.0.${format}.txt`;
+    const path = `testdata/export-0.1.0.${format}.txt`;
     const values = Object.fromEntries([...everyByte, ...odd, ["", "the prefix itself"]]);
     deepEqual(await read(readFileSync(new URL(path, import.meta.url))), { values });
   }

@@ -21,7 +21,7 @@ import {
 } from "../../client/testing/fake-server.ts";
 import { FORMAT_FILE } from "../../core/storage/directory/layout.ts";
 
-const ROOT = fileURLToPath(new URL("../../../..", import.meta.url));
+const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 const LAUNCHER = join(ROOT, "bin", "synod.cjs");
 
 const cleanups: Array<() => void> = [];

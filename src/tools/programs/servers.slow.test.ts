@@ -12,7 +12,7 @@ import { fileURLToPath } from "node:url";
 import { temporaryFolder } from "../../base/testing/temporary-folder.ts";
 import { freePort } from "../../client/testing/fake-server.ts";
 
-const LAUNCHER = fileURLToPath(new URL("../../../../bin/synod.cjs", import.meta.url));
+const LAUNCHER = fileURLToPath(new URL("../../../bin/synod.cjs", import.meta.url));
 const folder = temporaryFolder();
 const started: Running[] = [];
 

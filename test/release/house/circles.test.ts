@@ -9,13 +9,10 @@ import { readTexts } from "./texts.ts";
 /** Each file with the files that it imports. */
 type Imports = ReadonlyMap<string, readonly string[]>;
 
-/** Without its ending: an import says .js for .ts and .tsx. */
-const bare = (path: string): string => path.replace(/\.(tsx?|js)$/, "");
-
 function importsOf(texts: readonly { readonly path: string; readonly text: string }[]): Imports {
-  const target = (path: string, name: string): string => bare(posix.join(posix.dirname(path), name));
+  const target = (path: string, name: string): string => posix.join(posix.dirname(path), name);
   return new Map(
-    texts.map(({ path, text }) => [bare(path), [...text.matchAll(/\bfrom "(\.[^"]+)"/g)].map(([, name = ""]) => target(path, name))]),
+    texts.map(({ path, text }) => [path, [...text.matchAll(/\bfrom "(\.[^"]+)"/g)].map(([, name = ""]) => target(path, name))]),
   );
 }
 
@@ -51,9 +48,9 @@ test("the folders of the server import only those below them", () => {
 
 test("a circle is found, and what stands below it is not blamed", () => {
   const texts = [
-    { path: "src/a.ts", text: 'import { b } from "./b.js";' },
-    { path: "src/b.ts", text: 'import type { A } from "./a.js";\nimport { c } from "./x/c.js";' },
+    { path: "src/a.ts", text: 'import { b } from "./b.ts";' },
+    { path: "src/b.ts", text: 'import type { A } from "./a.ts";\nimport { c } from "./x/c.ts";' },
     { path: "src/x/c.ts", text: 'import { assert } from "node:assert";' },
   ];
-  assert.deepEqual(circular(importsOf(texts)), ["src/a", "src/b"]);
+  assert.deepEqual(circular(importsOf(texts)), ["src/a.ts", "src/b.ts"]);
 });

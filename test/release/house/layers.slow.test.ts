@@ -46,7 +46,7 @@ function compileIn(layer: string, source: string): string {
 }
 
 test("a permitted import compiles", () => {
-  assert.equal(compileIn("paxos", 'import { assert } from "../base/assert.js";\nassert(true, "");\n'), "");
+  assert.equal(compileIn("paxos", 'import { assert } from "../base/assert.ts";\nassert(true, "");\n'), "");
 });
 
 // Both are relative to src/.
@@ -77,7 +77,7 @@ for (const [layer, forbidden] of [
 ] as const) {
   test(`${layer} cannot import ${forbidden}`, () => {
     const path = relative(join("src", layer), join("src", forbidden));
-    assert.match(compileIn(layer, `export * from "${path}.js";\n`), /error TS(6059|6307)/);
+    assert.match(compileIn(layer, `export * from "${path}.ts";\n`), /error TS(6059|6307)/);
   });
 }
 

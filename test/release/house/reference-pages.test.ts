@@ -13,7 +13,7 @@ import { askHttp } from "../../support/http-ask.ts";
 import { tableOf, writeFigures } from "../../support/page.ts";
 import { readTexts } from "./texts.ts";
 
-const REMEDY = "run: node dist/test/release/house/reference-pages.test.js --rewrite";
+const REMEDY = "run: node test/release/house/reference-pages.test.ts --rewrite";
 const LACKS_FILE_METRICS = process.platform !== "linux" && "only Linux has the metrics of open files";
 const texts = readTexts();
 

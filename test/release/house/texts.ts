@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 /** The folder of the repository. */
-export const root = fileURLToPath(new URL("../../../..", import.meta.url));
+export const root = fileURLToPath(new URL("../../..", import.meta.url));
 
 const FOLDERS = ["src", "console", "sim", "test", "bench", "docs", "bin", "scripts", "proto", "deploy"];
 

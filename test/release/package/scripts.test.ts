@@ -12,7 +12,7 @@ const LACKS_ACTIONLINT = spawnSync("actionlint", ["-version"]).status !== 0 && "
 const run = (...words: string[]) => runProgram(process.execPath, [RUN, ...words]);
 
 test("every program exists", () => {
-  for (const [path] of readFileSync(RUN, "utf8").matchAll(/(?<=\[")[\w/-]+\.js/g)) {
+  for (const [path] of readFileSync(RUN, "utf8").matchAll(/(?<=\[")[\w/-]+\.[jt]s/g)) {
     assert.ok(existsSync(join(ROOT, path)), path);
   }
 });

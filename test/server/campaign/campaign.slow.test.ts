@@ -23,7 +23,7 @@ import { Windows } from "./windows.ts";
 
 useDefaultTimeouts();
 
-const MAIN = fileURLToPath(new URL("main.js", import.meta.url));
+const MAIN = fileURLToPath(new URL("main.ts", import.meta.url));
 const INTERRUPTED_MS = 30_000;
 
 /** Starts a campaign whose folder is made in `scratch`. */

@@ -18,7 +18,7 @@ import { fail, flagsOf, numberOf } from "../../support/flags.ts";
 import type { CampaignOptions, Outcome } from "./campaign.ts";
 import { summary, writePage } from "./report.ts";
 
-const RUN = fileURLToPath(new URL("run.js", import.meta.url));
+const RUN = fileURLToPath(new URL("run.ts", import.meta.url));
 const SERVERS_MAX = 9;
 
 const EXAMPLE =

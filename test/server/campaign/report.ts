@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Outcome } from "./campaign.ts";
 
-const ROOT = fileURLToPath(new URL("../../../..", import.meta.url));
+const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 
 function counts(of: Readonly<Record<string, number>>): string {
   const parts = Object.entries(of).map(([name, count]) => `${count} ${name}`);

@@ -8,7 +8,7 @@ test("servers in memory write no file, print nothing, ignore the environment, an
   const known = process.allowedNodeEnvironmentFlags; // they differ between versions of Node
   const permission = known.has("--permission") ? "--permission" : "--experimental-permission";
   const flags = [permission, "--allow-fs-read=*", ...(known.has("--allow-net") ? ["--allow-net"] : []), "--no-warnings", "--expose-gc"];
-  const program = fileURLToPath(new URL("guest.js", import.meta.url));
+  const program = fileURLToPath(new URL("guest.ts", import.meta.url));
   const result = await runProgram(process.execPath, [...flags, program], { env: { SYNOD_PING_MS: "wrong", SYNOD_SECRET: "wrong" } });
   assert.deepEqual(result, { status: 0, signal: null, stdout: "", stderr: "" });
 });

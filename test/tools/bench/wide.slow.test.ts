@@ -18,7 +18,7 @@ const rowNamed = (name: string): Case => CASES.find((row) => row.name === name) 
 
 /** Returns the names in the table of rows. */
 async function trial(...flags: readonly string[]): Promise<string[]> {
-  const words = [join(ROOT, "dist/bench/wide/main.js"), "--trial", "--alone", "--size=usual", "--seed=1", ...flags];
+  const words = [join(ROOT, "bench/wide/main.ts"), "--trial", "--alone", "--size=usual", "--seed=1", ...flags];
   const { status, stdout, stderr } = await runProgram(process.execPath, words, { withinMs: 300_000 });
   assert.equal(status, 0, stderr);
   return Array.from(stdout.matchAll(/^\| (\S+\/\S+) \| [\d.,]+ \|/gm), ([, name = ""]) => name).sort();

@@ -13,7 +13,7 @@ import { ROOT } from "../../support/processes.ts";
 import { PATIENCE_MS, pause } from "../../support/wait.ts";
 import { withConsole, withPages } from "./browser.ts";
 
-const IMAGES = fileURLToPath(new URL("../../../../docs/images", import.meta.url));
+const IMAGES = fileURLToPath(new URL("../../../docs/images", import.meta.url));
 /** Sharp on screens of today, and still small. */
 const SCALE = 1.5;
 const QUALITY = 60;

@@ -12,7 +12,7 @@ import { until } from "../../support/wait.ts";
 import { commandOf, type Machine, Site, skip, untyped } from "./site.ts";
 
 const [check, back] = [commandOf("check"), commandOf("check", "etcd")];
-const TRY_LOCK = `--import=${new URL("try-lock.js", import.meta.url)}`;
+const TRY_LOCK = `--import=${new URL("try-lock.ts", import.meta.url)}`;
 
 type Row = readonly [commands: string, reason: RegExp, status?: number];
 

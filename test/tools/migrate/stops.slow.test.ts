@@ -6,7 +6,7 @@ import { KINDS } from "../../support/stores.ts";
 import { until } from "../../support/wait.ts";
 import { commandOf, type Machine, Site, skip } from "./site.ts";
 
-const KILLER = `--import=${new URL("kill-at.js", import.meta.url)}`;
+const KILLER = `--import=${new URL("kill-at.ts", import.meta.url)}`;
 
 /** Kills the command at each of its changes in turn, until it has none left. `after` runs after each kill. */
 async function killAtEach(machine: Machine, command: string, after = async (): Promise<unknown> => undefined): Promise<void> {

@@ -51,7 +51,7 @@ test("without /proc, a deep directory is locked also with a long TMPDIR", async 
   mkdirSync(deep);
   const hideProc = 'const fs = require("fs"), { existsSync } = fs; fs.existsSync = (path) => !/^.proc/.test(path) && existsSync(path);';
   const lock = "import(process.argv[1]).then(({ lockDirectory }) => lockDirectory(process.env.TMPDIR)).then((held) => held.release())";
-  const module = import.meta.resolve("../../../src/main/adapters/node-directory-lock.js");
+  const module = import.meta.resolve("../../../src/main/adapters/node-directory-lock.ts");
   const { status, stderr } = await runProgram(process.execPath, ["-e", hideProc + lock, module], { env: { TMPDIR: deep } });
   equal(status, 0, stderr);
 });

@@ -25,7 +25,7 @@ import { NodeClock } from "../../adapters/node-clock.ts";
 import { Gateway } from "../gateway.ts";
 import { pagesOf } from "../pages.ts";
 
-const testdata = fileURLToPath(new URL("../../../../../src/grpc/testdata", import.meta.url));
+const testdata = fileURLToPath(new URL("../../../grpc/testdata", import.meta.url));
 /** The folder that `serve` shows as the web page. A test may put files there. */
 export const WEB_FOLDER = mkdtempSync(join(tmpdir(), "synod-web-"));
 process.once("exit", () => rmSync(WEB_FOLDER, { recursive: true, force: true }));

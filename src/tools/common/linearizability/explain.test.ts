@@ -15,7 +15,7 @@ import { makeTimeScale } from "./time-scale.ts";
 import { BARS_MAX, drawTimeline } from "./timeline.ts";
 import { secondsText, valueText } from "./words.ts";
 
-const TESTDATA = new URL("../../../../../src/tools/common/linearizability/testdata/", import.meta.url);
+const TESTDATA = new URL("testdata/", import.meta.url);
 
 function readHistory(text: string): History {
   const reader = new HistoryReader();

@@ -8,7 +8,7 @@ import type { Servers } from "../../../support/stores.ts";
 import { Hopeless, PATIENCE_MS, until } from "../../../support/wait.ts";
 
 /** The built library, for programs in other processes. */
-const LIBRARY_URL = new URL("../../../../src/client/index.js", import.meta.url).href;
+const LIBRARY_URL = new URL("../../../../src/client/index.ts", import.meta.url).href;
 
 /** A client whose requests do not time out on a busy machine. */
 export function patient(endpoints: string | readonly string[], options: ConnectOptions = {}): Client {

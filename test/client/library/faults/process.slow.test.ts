@@ -82,6 +82,6 @@ testOnBoth("a process with a client", {}, async (servers, t) => {
 test("10,000 watches, locks and clients, in turns on Synod and on etcd, leave nothing behind", { timeout: CHURN_MS }, async (t) => {
   const stores = await Promise.all(KINDS.filter((kind) => !lacks(kind)).map((kind) => Servers.start(kind)));
   t.after(() => Promise.all(stores.map((servers) => servers.close())));
-  const churn = fileURLToPath(new URL("churn.js", import.meta.url));
+  const churn = fileURLToPath(new URL("churn.ts", import.meta.url));
   t.diagnostic(await node(["--disable-warning=ExperimentalWarning", churn, ...stores.flatMap(({ endpoints }) => endpoints)], CHURN_MS));
 });

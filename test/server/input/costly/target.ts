@@ -25,7 +25,7 @@ const NODE_FLAGS = [
   "--max-old-space-size=128",
   "--max-semi-space-size=8",
   "--expose-gc",
-  `--import=${new URL("probe.js", import.meta.url)}`,
+  `--import=${new URL("probe.ts", import.meta.url)}`,
 ];
 /** A snapshot that the server takes by itself is no cost of the request beside it. */
 const SETTINGS = { bcrypt_cost: 4, snapshot_every_bytes: 2 ** 40 };

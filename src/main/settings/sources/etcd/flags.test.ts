@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { ETCD_FLAGS, spellingsOf } from "./flags.ts";
 
 const help = spawnSync("etcd", ["--help"], { encoding: "utf8" });
-const page = readFileSync(new URL("../../../../../../docs/etcd/flags.md", import.meta.url), "utf8");
+const page = readFileSync(new URL("../../../../../docs/etcd/flags.md", import.meta.url), "utf8");
 
 test("every flag of etcd --help is in the table", { skip: help.error && "etcd is not installed (Debian: etcd-server)" }, () => {
   const listed = [...(help.stdout + help.stderr).matchAll(/^\s+--([\w-]+) ?(.*)/gm)];
