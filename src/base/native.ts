@@ -83,7 +83,7 @@ export function collectGarbage(): void {
   exposedGc()();
 }
 
-/** Collects all garbage now, in one longer pause, and gives the heap's free pages back. Node 20 collects only young objects. */
+/** Collects all garbage now, in one longer pause, and gives the heap's free pages back. */
 export function shrinkHeap(): void {
   exposedGc()({ type: "major", execution: "sync", flavor: "last-resort" });
 }

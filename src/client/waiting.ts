@@ -119,7 +119,7 @@ export async function insist<T>(ask: () => Promise<T>, bounds: Bounds, mayPass: 
   }
 }
 
-/** An AbortController that also aborts with its parents. Aborting it unlinks it, which `AbortSignal.any` of Node 20 never does. */
+/** An AbortController that also aborts with its parents. Aborting it unlinks it from them. */
 export function linkedTo(...parents: ReadonlyArray<AbortSignal | undefined>): AbortController {
   const controller = new AbortController();
   for (const parent of parents) {

@@ -1,4 +1,4 @@
-/** With this much unwritten, an answer by HTTP/1 waits for its socket. Node's default is four times as much from Node 22 on. */
+/** With this much unwritten, an answer by HTTP/1 waits for its socket. Node's default is four times as much. */
 export const SOCKET_BYTES_HIGH = 16 * 1024;
 
 export type HandshakeLimits = {

@@ -29,6 +29,5 @@ test("a small heap is collected, and a large one is left alone", async (t) => {
   assert.equal(shrink.mock.callCount(), 0);
   shrinkSmallHeap(16 * MIB, shrink);
   assert.equal(shrink.mock.callCount(), 1);
-  // Node 20 lacks this kind of collection.
-  assert.ok(garbage.deref() === undefined || process.version.startsWith("v20."));
+  assert.equal(garbage.deref(), undefined);
 });

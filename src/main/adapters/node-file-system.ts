@@ -80,8 +80,8 @@ export class NodeFileSystem implements FileSystem {
   }
 
   async freeBytes(path: string): Promise<number> {
-    // `bsize` is only the best size for a transfer, which on virtiofs is 256 blocks. Node 20 has no `frsize`.
-    const { bavail, bsize, frsize = bsize } = await fsPromises.statfs(path);
+    // `bsize` is only the best size for a transfer, which on virtiofs is 256 blocks.
+    const { bavail, frsize } = await fsPromises.statfs(path);
     return bavail * frsize;
   }
 

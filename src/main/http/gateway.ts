@@ -113,8 +113,8 @@ export class Gateway implements HttpHandler {
       requestTimeout: REQUEST_MS_MAX,
       connectionsCheckingInterval: CHECK_INTERVAL_MS,
       keepAliveTimeout: 0, // the port has its own idle timeout
-      // An offer of HTTP/2 is served by HTTP/1. Node 26 takes the body of an upgrade for itself, so it must not count as one.
-      shouldUpgradeCallback: wantsWebSocket,
+      // An offer of HTTP/2 is served by HTTP/1. Node takes the body of an upgrade for itself, so it must not count as one.
+      shouldUpgradeCallback: ({ headers }: IncomingMessage) => headers.upgrade?.toLowerCase() === "websocket",
     };
     this.http = createServer(options, (request, response) => this.onRequest(request, response));
     this.http.on("upgrade", (request, _socket, head) => this.onUpgrade(request, head));
@@ -257,8 +257,8 @@ export class Gateway implements HttpHandler {
     const connection = this.connections.get(socket);
     if (connection === undefined || !connection.isQuiet) {
       socket.destroy(); // no client pipelines an upgrade after other requests
-    } else if (!wantsWebSocket(incoming) || this.closureOf(targetOf(incoming)[0], headers, connection.caller) !== undefined) {
-      // It is served, or refused, as a plain request. Node 20 has no `shouldUpgradeCallback`.
+    } else if (this.closureOf(targetOf(incoming)[0], headers, connection.caller) !== undefined) {
+      // It is refused as a plain request.
       socket.unshift(Buffer.concat([withoutUpgrade(incoming), head]));
       this.http.emit("connection", socket);
     } else {
@@ -331,10 +331,6 @@ export class Gateway implements HttpHandler {
     const clusterId = identity === null ? "" : formatClusterId(identity.clusterId);
     return secretBehind(token, { secrets: this.secrets(), clusterId }, Date.now());
   }
-}
-
-function wantsWebSocket({ headers }: IncomingMessage): boolean {
-  return headers.upgrade?.toLowerCase() === "websocket";
 }
 
 /** The path and the query of a request. Clients of etcd 3.3 have /v3beta for /v3, and an endpoint may end in a slash. */

@@ -160,7 +160,7 @@ function streamCall(method: DescMethod, request: HttpRequest, { server, services
   return call;
 }
 
-/** Lets the writes of this tick leave in one system call. Unless the socket is corked already, Node 24 joins them into one chunk of HTTP/1. */
+/** Lets the writes of this tick leave in one system call. Unless the socket is corked already, Node joins them into one chunk of HTTP/1. */
 function corkForTick({ socket }: HttpResponse): void {
   if (socket?.writableCorked === 0) {
     socket.cork();

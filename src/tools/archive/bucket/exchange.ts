@@ -91,7 +91,7 @@ function open(wanted: HttpRequest, route: Route, signal: AbortSignal | undefined
 }
 
 /**
- * Node 24 drops a socket that has unread bytes when a request gets it, since they could be a forged answer on a reused one. A new tunnel
+ * Node drops a socket that has unread bytes when a request gets it, since they could be a forged answer on a reused one. A new tunnel
  * has such bytes if the server answers the TLS handshake quickly, and no option turns the check off.
  */
 function asUnused(socket: Socket): Socket {

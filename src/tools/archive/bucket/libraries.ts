@@ -21,6 +21,3 @@ export { HttpsProxyAgent } from "https-proxy-agent";
 
 /** The library copies the elements of S3's error into its own. */
 export type AwsError = Parameters<typeof isThrottlingError>[0] & { readonly Code?: string; readonly Region?: string };
-
-// On Node 20, AWS's library warns that its later versions need Node 22. Users cannot change the version that is bundled.
-process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";

@@ -26,7 +26,7 @@ const NEWLINE = 0x0a;
 const CHUNK_BYTES_MAX = 16 * 2 ** 20;
 /** Eight times the size at which pieces and parts are cut. */
 const USUAL_CONTENT_BYTES_MAX = 64 * 2 ** 20;
-/** A part holds whole revisions, and one may delete tens of millions of keys. A buffer of Node 20 holds 4 GiB. */
+/** A part holds whole revisions, and one may delete tens of millions of keys. */
 const PART_CONTENT_BYTES_MAX = 4000 * 2 ** 20;
 
 /** The digest of a timeline's history up to a revision: see `beginDigest`. */

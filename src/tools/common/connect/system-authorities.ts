@@ -17,9 +17,8 @@ export function systemAuthorities(): readonly string[] {
   const paths = (): readonly string[] =>
     [SSL_CERT_FILE || BUNDLES, (SSL_CERT_DIR || FOLDERS).split(":").flatMap(filesIn), NODE_EXTRA_CA_CERTS].flat();
   const inFile = (path: string) => orNone(() => readKeyText(path, "certificates").match(PEM_CERTIFICATE) ?? []);
-  const tls: { readonly rootCertificates: readonly string[]; getCACertificates?(): readonly string[] } =
-    process.getBuiltinModule("node:tls");
-  found ??= [...new Set([...(tls.getCACertificates?.() ?? tls.rootCertificates), ...paths().flatMap(inFile)])];
+  const { getCACertificates } = process.getBuiltinModule("node:tls");
+  found ??= [...new Set([...getCACertificates(), ...paths().flatMap(inFile)])];
   return found;
 }
 

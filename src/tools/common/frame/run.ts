@@ -44,7 +44,7 @@ export async function runProgram(program: Program, argv: readonly string[], keep
   process.stderr.write("", () => process.exit(exitCode));
 }
 
-/** Node 24 waits for V8's compiler threads as it exits. It hangs for ever if one of them waits for a collection (nodejs/node#54918). */
+/** Node waits for V8's compiler threads as it exits. It hangs for ever if one of them waits for a collection (nodejs/node#64274). */
 function makeRoomForCompiler(): void {
   const { used_heap_size, external_memory } = process.getBuiltinModule("node:v8").getHeapStatistics();
   if (used_heap_size + external_memory > SMALL_HEAP_BYTES) {
