@@ -1,5 +1,4 @@
 /** Cheap stand-ins for the hashes: they tell different inputs apart, and hide nothing. bcrypt takes virtual time. */
-import { toBase64 } from "../../src/base/base64.ts";
 import { concatBytes } from "../../src/base/bytes.ts";
 import { crc32 } from "../../src/base/native.ts";
 import { utf8Encode } from "../../src/base/utf8.ts";
@@ -12,12 +11,7 @@ const SALT = `$2b$04$${".".repeat(22)}`;
 
 /** What `SimCrypto` makes of a password, for those who bring a hash themselves. */
 export function simPasswordHash(password: string): string {
-  return (
-    SALT +
-    toBase64(digestOf(utf8Encode(password)))
-      .replaceAll("+", ".")
-      .slice(0, 31)
-  );
+  return SALT + digestOf(utf8Encode(password)).toBase64().replaceAll("+", ".").slice(0, 31);
 }
 
 export class SimCrypto implements Crypto {

@@ -1,6 +1,6 @@
 /** Describes the commands in a batch or a Forward, such as `put k = "a"`. It must never throw on malformed bytes. */
 import { unreachable } from "../../src/base/assert.ts";
-import { MalformedBytes, toHex } from "../../src/base/bytes.ts";
+import { MalformedBytes } from "../../src/base/bytes.ts";
 import { utf8Decode } from "../../src/base/utf8.ts";
 import { type Compare, NO_SESSION, type Operation } from "../../src/core/kv/model.ts";
 import { BatchCursor } from "../../src/core/kv/operations/batch.ts";
@@ -126,7 +126,7 @@ function showLease(id: bigint): string {
 
 function showBytes(bytes: Uint8Array): string {
   const text = utf8Decode(bytes);
-  return text === undefined || text === "" || UNPRINTABLE.test(text) ? `#${toHex(bytes.subarray(0, TEXT_MAX / 2))}` : shorten(text);
+  return text === undefined || text === "" || UNPRINTABLE.test(text) ? `#${bytes.subarray(0, TEXT_MAX / 2).toHex()}` : shorten(text);
 }
 
 function quote(bytes: Uint8Array): string {

@@ -2,7 +2,6 @@
 
 import type { Permission_Type } from "../../src/api/gen/etcd/auth_pb.ts";
 import { Auth } from "../../src/api/gen/etcd/rpc_pb.ts";
-import { toBase64 } from "../../src/base/base64.ts";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
 import { utf8Encode } from "../../src/base/utf8.ts";
 import { prefixEnd } from "../../src/core/kv/model.ts";
@@ -62,6 +61,6 @@ export function administer(api: ApiClient, server: number, users: Users, prng: P
 
 /** It brings the hash, so that the change is as quick as a login. */
 export function changePassword(api: ApiClient, server: number, name: string, prng: Prng): void {
-  const hashedPassword = toBase64(utf8Encode(simPasswordHash(pick(prng, PASSWORDS))));
+  const hashedPassword = utf8Encode(simPasswordHash(pick(prng, PASSWORDS))).toBase64();
   void api.call(server, method.userChangePassword, { name, hashedPassword }, { deadlineMs: DEADLINE_MS });
 }

@@ -7,7 +7,6 @@ import { Admin } from "../../src/api/gen/admin_pb.ts";
 import { Lock } from "../../src/api/gen/etcd/lock_pb.ts";
 import { Auth, Lease, Watch } from "../../src/api/gen/etcd/rpc_pb.ts";
 import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.ts";
-import { toBase64 } from "../../src/base/base64.ts";
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
 import { utf8Encode } from "../../src/base/utf8.ts";
 import { errorText } from "../../src/core/kv/error.ts";
@@ -254,7 +253,7 @@ export class Tenant {
     const { server, proof } = asking;
     if (this.session === undefined) {
       const result = await api.call(server, KeyValueStore.method.registerSession, {}, optionsOf(asking));
-      this.session = result.ok ? toBase64(result.response.session) : undefined;
+      this.session = result.ok ? result.response.session.toBase64() : undefined;
       return;
     }
     const ID = SHARED_LEASE + BigInt(setting.count());

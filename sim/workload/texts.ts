@@ -2,7 +2,6 @@
  * Keys and values as bytes: a short label that people and checkers use, and filler that makes it as long as the workload wants. The
  * filler follows from the label and compresses to nothing, so that a byte that came from somewhere else is noticed when it is read.
  */
-import { toHex } from "../../src/base/bytes.ts";
 
 const MARK = 0x7e; // "~": between label, length of the filler and filler
 const DIGIT_ZERO = 0x30;
@@ -86,5 +85,5 @@ function isWhole(bytes: Uint8Array, text: { readonly from: number; readonly mark
 }
 
 function damaged(bytes: Uint8Array, from: number, end: number): string {
-  return `damaged(${toHex(bytes.subarray(from, Math.min(end, from + SHOWN)))}, ${end - from} bytes)`;
+  return `damaged(${bytes.subarray(from, Math.min(end, from + SHOWN)).toHex()}, ${end - from} bytes)`;
 }

@@ -1,9 +1,9 @@
 /**
- * Byte sequences: comparison, hexadecimal, and the little-endian writer and reader under every format of our own
+ * Byte sequences: comparison, and the little-endian writer and reader under every format of our own
  * (log records, snapshots, peer messages). The reader never reads past its end and never trusts a length.
  */
 import { assert } from "./assert.ts";
-import { encodedAs, uncleared } from "./native.ts";
+import { uncleared } from "./native.ts";
 import { utf8Decode, utf8Encode } from "./utf8.ts";
 
 export { byteString } from "./byte-string.ts";
@@ -29,11 +29,6 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
     at += part.length;
   }
   return joined;
-}
-
-/** Lower-case hexadecimal, two digits a byte. */
-export function toHex(bytes: Uint8Array): string {
-  return encodedAs("hex", bytes);
 }
 
 const TWO_32 = 0x1_0000_0000;

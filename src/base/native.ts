@@ -3,11 +3,9 @@
  * use it. The web page must not import it, or bytes.ts.
  */
 
-type Encoding = "base64" | "base64url" | "hex";
 declare const Buffer: {
   allocUnsafeSlow(length: number): Uint8Array;
-  from(bytes: Uint8Array): Uint8Array & { toString(encoding: Encoding): string };
-  from(text: string, encoding: Encoding): Uint8Array;
+  from(bytes: Uint8Array): Uint8Array;
   readonly prototype: { compare(other: Uint8Array, otherFrom: number, otherEnd: number, from: number, end: number): number };
 };
 type Builtins = {
@@ -120,16 +118,6 @@ export const crc32: (bytes: Uint8Array) => number = process.getBuiltinModule("no
 /** The checksum of etcd's snapshots. */
 export function sha256(): Digest {
   return process.getBuiltinModule("node:crypto").createHash("sha256");
-}
-
-/** It encodes a copy: a view would move a small array out of the heap for good, which takes several times as long. */
-export function encodedAs(encoding: Encoding, bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString(encoding);
-}
-
-/** The copy keeps no pool of Node's alive. */
-export function decodedFrom(encoding: Encoding, text: string): Uint8Array {
-  return new Uint8Array(Buffer.from(text, encoding));
 }
 
 /** For secrets: its time does not tell where they differ. It passes copies, since Node would move a small array out of the heap for good. */

@@ -151,7 +151,7 @@ export class SimStore {
       leases: [],
       isLast: true,
       text: events
-        .map((event) => Buffer.from(event).toString("hex"))
+        .map((event) => event.toHex())
         .sort()
         .join(),
     };

@@ -22,7 +22,7 @@ export class WriteNumbers {
   private firstUnacked = 1;
 
   constructor(token: Uint8Array, outstandingMax: number) {
-    this.token = Buffer.from(token).toString("base64");
+    this.token = token.toBase64();
     this.outstandingMax = outstandingMax;
   }
 

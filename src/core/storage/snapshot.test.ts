@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TestDisk } from "../../../sim/testing/test-disk.ts";
 import { present } from "../../base/assert.ts";
-import { MalformedBytes, toHex } from "../../base/bytes.ts";
+import { MalformedBytes } from "../../base/bytes.ts";
 import { SLOW } from "../../base/testing/run-settings.ts";
 import { slot } from "../../paxos/terms/ids.ts";
 import type { SnapshotMeta } from "../../paxos/terms/message.ts";
@@ -158,9 +158,13 @@ test("received in any order, and installed without losing the entries above it",
   assert.equal(await receiver.finish(), true);
   const loaded: string[] = [];
   for await (const chunk of storage.snapshots.chunks(meta.index)) {
-    loaded.push(toHex(chunk));
+    loaded.push(chunk.toHex());
   }
-  assert.deepEqual(loaded, chunksAt(10).map(toHex), "it can be loaded before the log names it");
+  assert.deepEqual(
+    loaded,
+    chunksAt(10).map((chunk) => chunk.toHex()),
+    "it can be loaded before the log names it",
+  );
   await commit(storage, [{ kind: "snapshotInstalled", meta }]);
   await clock.run(30);
   disk.kill();

@@ -4,7 +4,6 @@
  */
 
 import { assert } from "../../base/assert.ts";
-import { toHex } from "../../base/bytes.ts";
 import { LEVEL_MIN } from "../../base/levels.ts";
 import { diskId } from "../../paxos/terms/ids.ts";
 import type { SnapshotMeta } from "../../paxos/terms/message.ts";
@@ -216,7 +215,7 @@ async function clearLeftovers(settings: Settings, inventory: Extract<Inventory, 
   const warnings = inventory.foreign
     .slice(0, 1)
     .map((name) => `${directory} holds no store, but other files, such as ${name}. They are left alone.`);
-  return { state: emptyDurable(diskId(toHex(random.bytes(16)))), log: null, snapshot: null, warnings };
+  return { state: emptyDurable(diskId(random.bytes(16).toHex())), log: null, snapshot: null, warnings };
 }
 
 async function recover(settings: Settings, inventory: Extract<Inventory, { kind: "ours" }>, lock: DirectoryLock): Promise<Beginning> {

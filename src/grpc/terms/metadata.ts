@@ -4,7 +4,7 @@
  */
 
 import { assert } from "../../base/assert.ts";
-import { fromBase64, toBase64 } from "../../base/base64.ts";
+import { fromBase64 } from "../../base/base64.ts";
 
 /** Text for ordinary names, bytes for names ending in `-bin`. */
 export type MetadataValue = string | Uint8Array;
@@ -62,7 +62,7 @@ export function appendMetadata(fields: string[], metadata: Metadata): void {
     assert(TEXT_NAME.test(name) && !isReserved(name), "a metadata name is lower case and not reserved");
     if (name.endsWith(BINARY_SUFFIX)) {
       assert(typeof value !== "string", "a -bin name carries bytes");
-      fields.push(name, toBase64(value).replace(/=+$/, ""));
+      fields.push(name, value.toBase64({ omitPadding: true }));
     } else {
       assert(typeof value === "string" && TEXT_VALUE.test(value), "a metadata text is printable ASCII");
       fields.push(name, value);

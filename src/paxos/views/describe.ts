@@ -3,7 +3,6 @@
  * dump before a failed assertion stops a node. Pure; must never decide anything or hide a difference that matters.
  */
 import { unreachable } from "../../base/assert.ts";
-import { toHex } from "../../base/bytes.ts";
 import { LEVEL_SERVING } from "../../base/levels.ts";
 import { utf8Decode } from "../../base/utf8.ts";
 import { formatBallot } from "../terms/ballot.ts";
@@ -307,7 +306,7 @@ export function describeBatch(batch: Batch, naming: Naming): string {
       }
       const text = batch.payload.length <= TEXT_MAX ? utf8Decode(batch.payload) : undefined;
       return text === undefined || UNPRINTABLE.test(text)
-        ? `${batch.payload.length} bytes #${toHex(batch.payload.subarray(0, 4))}${batch.digest.slice(0, HASH_DIGITS)}`
+        ? `${batch.payload.length} bytes #${batch.payload.subarray(0, 4).toHex()}${batch.digest.slice(0, HASH_DIGITS)}`
         : `"${text}"`;
     }
     case "stored":

@@ -101,6 +101,6 @@ function jsonOf({ revision, afterMs, writtenMs, puts, deletes, prefix }: Change,
     writtenBy: isoTime(writtenMs),
     puts,
     deletes,
-    prefix: Buffer.from(prefix).toString("base64"),
+    prefix: prefix.toBase64(),
   });
 }

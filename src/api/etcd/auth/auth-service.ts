@@ -1,6 +1,6 @@
 /** etcd's Auth service. The server that takes a password hashes it, so no password ever enters the log. */
 import { fromBase64 } from "../../../base/base64.ts";
-import { EMPTY_BYTES, toHex } from "../../../base/bytes.ts";
+import { EMPTY_BYTES } from "../../../base/bytes.ts";
 import { utf8Decode, utf8Encode } from "../../../base/utf8.ts";
 import { PERMISSION_TYPES } from "../../../core/kv/auth/codec.ts";
 import { compareNames } from "../../../core/kv/auth/listing.ts";
@@ -144,7 +144,7 @@ function changeCalls(options: AuthOptions): readonly Rpc[] {
       change(
         call,
         { kind: "changePassword", name, passwordHash },
-        { password: password || (hashedPassword ? "" : toHex(options.random.bytes(16))), hashedPassword },
+        { password: password || (hashedPassword ? "" : options.random.bytes(16).toHex()), hashedPassword },
       ),
     ),
     cold(method.userGrantRole, door("user/grant"), ({ user, role }, call) => change(call, { kind: "grantRole", name: user, role })),

@@ -2,7 +2,6 @@
  * The audit log: one line of JSON for each login, refusal and change of users or members. It must never make a call wait, and never hold
  * a value, a password or a token. Lines that cannot be written are counted, and the next line that can tells how many.
  */
-import { toBase64 } from "../../../base/base64.ts";
 import { isUtf8 } from "../../../base/native.ts";
 import type { Clock, TimerHandle } from "../../../core/ports/clock.ts";
 import type { Logger } from "../../../core/server/terms/logger.ts";
@@ -183,7 +182,7 @@ function written(entry: Fields): Record<string, unknown> {
     } else if (value.length > 0) {
       const text = typeof value === "string" ? value : startOfText(value);
       const part = (text ?? value).slice(0, FIELD_LENGTH_MAX);
-      fields[text === undefined ? `${name}_base64` : name] = typeof part === "string" ? part : toBase64(part);
+      fields[text === undefined ? `${name}_base64` : name] = typeof part === "string" ? part : part.toBase64();
       fields[`${name}_cut`] = part.length < (text ?? value).length || undefined;
     }
   }

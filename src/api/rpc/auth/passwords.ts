@@ -3,7 +3,6 @@
  * their sender down, and lock out neither the account nor others at that address. No password may be kept after its call.
  */
 
-import { toBase64 } from "../../../base/base64.ts";
 import { equalInConstantTime } from "../../../base/native.ts";
 import { utf8Encode } from "../../../base/utf8.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
@@ -191,7 +190,7 @@ export class Passwords {
   }
 
   private macOf(...texts: readonly string[]): string {
-    return toBase64(this.options.crypto.hmac(this.key, JSON.stringify(texts)));
+    return this.options.crypto.hmac(this.key, JSON.stringify(texts)).toBase64();
   }
 }
 

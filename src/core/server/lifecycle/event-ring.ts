@@ -2,7 +2,6 @@
  * The last steps of the replica, kept so that a server that stops on a bug can say what led to it. Keeping one costs a
  * store into two arrays; text is made only when it is dumped. It must never change what it is given.
  */
-import { toHex } from "../../../base/bytes.ts";
 import { payloadBytes } from "../../../paxos/codec/message-codec.ts";
 import type { Effect, Event } from "../../../paxos/terms/effect.ts";
 
@@ -66,7 +65,7 @@ function describe(value: unknown): string {
       return part.toString(16);
     }
     if (part instanceof Uint8Array) {
-      return `${part.length} bytes ${toHex(part.subarray(0, SHOWN_BYTES))}`;
+      return `${part.length} bytes ${part.subarray(0, SHOWN_BYTES).toHex()}`;
     }
     return part instanceof Map ? [...part.entries()] : part;
   });

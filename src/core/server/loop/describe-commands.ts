@@ -1,5 +1,5 @@
 /** The commands of a batch, for a log: their kinds, and the key of a put or a delete. It must never show any other field of a command. */
-import { MalformedBytes, toHex } from "../../../base/bytes.ts";
+import { MalformedBytes } from "../../../base/bytes.ts";
 import { utf8Decode } from "../../../base/utf8.ts";
 import { BatchCursor } from "../../kv/operations/batch.ts";
 import { type Command, decodeCommand } from "../../kv/operations/command.ts";
@@ -67,7 +67,7 @@ function describeCommand(command: Command): string {
 /** In quotes, or in hexadecimal if it is not UTF-8. */
 function describeKey(key: Uint8Array): string {
   const text = utf8Decode(key);
-  const whole = text ?? toHex(key);
+  const whole = text ?? key.toHex();
   const shown = whole.slice(0, KEY_CHARS_MAX).replace(UNPRINTABLE, (char) => `\\u{${char.codePointAt(0)?.toString(16)}}`);
   return `${text === undefined ? `#${shown}` : `"${shown}"`}${whole.length > KEY_CHARS_MAX ? "..." : ""}`;
 }

@@ -2,7 +2,6 @@
  * Creates a data directory from an existing state, for a forced recovery or a restore.
  * It becomes valid only in the last step, the rename of the format file, so a server refuses to start on the remains of a crash.
  */
-import { toHex } from "../../../base/bytes.ts";
 import { codeOf } from "../../../base/errors.ts";
 import { LEVEL_MIN } from "../../../base/levels.ts";
 import { type DiskId, diskId } from "../../../paxos/terms/ids.ts";
@@ -104,7 +103,7 @@ async function make(options: NewDirectoryOptions, fill: (disk: NewDisk) => Promi
   await writeFormatAs(fileSystem, directory, UNFINISHED_FILE, LEVEL_MIN);
   await fileSystem.syncDirectory(directory);
   const disk: NewDisk = {
-    diskId: diskId(toHex(options.random.bytes(16))),
+    diskId: diskId(options.random.bytes(16).toHex()),
     createSnapshot: (base) =>
       DiskSnapshotWriter.begin({ fileSystem, directory, onPlaced: () => {}, onEnd: () => {}, isOffline: true }, SNAPSHOT_WRITE_TEMP, base),
   };

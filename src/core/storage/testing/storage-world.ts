@@ -6,7 +6,6 @@ import assert from "node:assert/strict";
 import type { SimDisk } from "../../../../sim/disk/sim-disk.ts";
 import { TestClock } from "../../../../sim/testing/test-clock.ts";
 import { TestDisk } from "../../../../sim/testing/test-disk.ts";
-import { toHex } from "../../../base/bytes.ts";
 import { hashBytes } from "../../../base/hash64.ts";
 import { nextInt, nextU32, type Prng, seedPrng } from "../../../base/prng.ts";
 import { ballot } from "../../../paxos/terms/ballot.ts";
@@ -129,7 +128,10 @@ export async function checkSnapshot(storage: Storage): Promise<void> {
   for await (const chunk of storage.snapshots.chunks(meta.index)) {
     chunks.push(chunk);
   }
-  assert.deepEqual(chunks.map(toHex), chunksAt(meta.index).map(toHex));
+  assert.deepEqual(
+    chunks.map((chunk) => chunk.toHex()),
+    chunksAt(meta.index).map((chunk) => chunk.toHex()),
+  );
 }
 
 /** What `synod recover --salvage` reads from a copy of the directory, or its refusal. */
