@@ -4,7 +4,6 @@ import { quoteEnd } from "../../base/quote-end.ts";
 /** A number, `true`, `false` or `null`, or a word that is none of them. */
 const WORD = /[^\s,}]*/y;
 const SPACE = /[ \t\n\r]+/g;
-const NUMBER = /-?\d[\d.eE+-]*/g;
 
 /** Whether `text` is one value of JSON. Bytes that are not UTF-8 are no part of one. */
 export function isJson(text: string): boolean {
@@ -57,29 +56,28 @@ export function repeatedField(json: string): string | undefined {
 
 /** Valid JSON without the white space between its parts. */
 export function compactJson(json: string): string {
-  return rewrite(json, { string: (quoted) => quoted, between: (signs) => signs.replace(SPACE, "") });
+  const parts: string[] = [];
+  let at = 0;
+  for (let quote = json.indexOf('"'); quote >= 0; quote = json.indexOf('"', at)) {
+    parts.push(json.slice(at, quote).replace(SPACE, ""));
+    at = quoteEnd(json, quote) ?? json.length;
+    parts.push(json.slice(quote, at));
+  }
+  parts.push(json.slice(at).replace(SPACE, ""));
+  return parts.join("");
 }
 
 /** Whether both are JSON, and differ at most in white space, escapes and the order of fields. 1.0 is not 1: some readers tell them apart. */
 export function isSameJson(one: string, other: string): boolean {
   const { isDeepStrictEqual } = process.getBuiltinModule("node:util");
-  return isJson(one) && isJson(other) && isDeepStrictEqual(parseExactly(one), parseExactly(other));
-}
-
-/** Each number becomes a string of its digits. A first letter tells those from the real strings. */
-function parseExactly(json: string): unknown {
-  return JSON.parse(rewrite(json, { string: (quoted) => `"s${quoted.slice(1)}`, between: (signs) => signs.replace(NUMBER, '"n$&"') }));
-}
-
-/** Replaces each string of valid JSON, and each stretch between two strings. */
-function rewrite(json: string, { string, between }: Readonly<Record<"string" | "between", (part: string) => string>>): string {
-  const parts: string[] = [];
-  let at = 0;
-  for (let quote = json.indexOf('"'); quote >= 0; quote = json.indexOf('"', at)) {
-    parts.push(between(json.slice(at, quote)));
-    at = quoteEnd(json, quote) ?? json.length;
-    parts.push(string(json.slice(quote, at)));
+  try {
+    return one.isWellFormed() && other.isWellFormed() && isDeepStrictEqual(parseExactly(one), parseExactly(other));
+  } catch {
+    return false; // no JSON, or nested too deeply to compare
   }
-  parts.push(between(json.slice(at)));
-  return parts.join("");
+}
+
+/** Each number keeps its digits. */
+function parseExactly(json: string): unknown {
+  return JSON.parse(json, (_, value, { source }) => (typeof value === "number" ? JSON.rawJSON(source ?? "") : value));
 }

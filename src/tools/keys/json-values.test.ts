@@ -57,7 +57,7 @@ const COMPARED: ReadonlyArray<readonly [one: string, other: string, isSame: bool
   ["12345678901234567890", "12345678901234567891", false],
   ["1.0", "1", false],
   ["1", '"1"', false],
-  ["1", '"n1"', false],
+  ["1", '{"rawJSON":"1"}', false],
   ['"a b"', '"ab"', false],
   ['{"a":null}', "{}", false],
   ["word", '"word"', false],
@@ -77,4 +77,9 @@ test("property: any value is stored as a json() view would store it, from JSON a
     }),
     { seed: 1, numRuns: 500 },
   );
+});
+
+test("values that are nested too deeply to compare count as different", () => {
+  const deep = "[".repeat(100_000) + "]".repeat(100_000);
+  equal(isSameJson(deep, ` ${deep}`), false);
 });
