@@ -127,7 +127,7 @@ class Batch {
     this.outputs.page?.write(result, seedCommand(seed, this.options));
     if (result.violation !== null) {
       const { invariant } = result.violation;
-      this.broken.set(invariant, [...(this.broken.get(invariant) ?? []), seed]);
+      this.broken.getOrInsert(invariant, []).push(seed);
     }
     if (this.options.json) {
       process.stdout.write(`${JSON.stringify(asJson(seed, result))}\n`);

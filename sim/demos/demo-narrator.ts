@@ -118,8 +118,7 @@ export class DemoNarrator implements Observer {
   }
 
   private count(what: string, by: number): void {
-    const votes = this.counted.get(what) ?? new Set();
-    this.counted.set(what, votes.add(by));
+    this.counted.getOrInsert(what, new Set()).add(by);
   }
 
   /** `n1 n2: 2 of the 2 that answer it`. */
@@ -131,8 +130,7 @@ export class DemoNarrator implements Observer {
   }
 
   private onDecided(at: number, server: number, { slot, batch }: Extract<Effect, { kind: "apply" }>): void {
-    const values = this.decided.get(slot) ?? new Map<string, Decision>();
-    this.decided.set(slot, values);
+    const values = this.decided.getOrInsertComputed(slot, () => new Map<string, Decision>());
     const before = this.own.get(`${server} ${slot}`);
     this.own.set(`${server} ${slot}`, batch.digest);
     const [first] = values.values();

@@ -54,8 +54,7 @@ export class Versions {
 
   add(version: Version): void {
     const name = nameOf(version.key);
-    const versions = this.byName.get(name) ?? [];
-    this.byName.set(name, versions);
+    const versions = this.byName.getOrInsert(name, []);
     this.liveBytes += liveWeightOf(version.pair) - liveWeightOf(versions.at(-1)?.pair);
     versions.push(version);
     this.all.push(version);

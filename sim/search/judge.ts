@@ -50,8 +50,7 @@ export class Judge {
       const { slot, batch } = effect;
       const { random } = state.durable.lineage;
       // A further founding shares the first one's log, unless it is allowed.
-      const log = this.logs.get(random) ?? (this.mayFoundAgain ? [] : this.firstLog);
-      this.logs.set(random, log);
+      const log = this.logs.getOrInsertComputed(random, () => (this.mayFoundAgain ? [] : this.firstLog));
       const configuration = state.configurations.findLast(({ from }) => from <= slot + 1)?.configuration;
       const first = log[slot - 1] ?? { digest: batch.digest, state: machine.hash, configuration };
       log[slot - 1] = first;

@@ -12,8 +12,7 @@ export function onAbort(signal: AbortSignal | undefined, listener: () => void): 
     listener();
     return nothing;
   }
-  const listeners = listenersBySignal.get(signal) ?? new Set();
-  listenersBySignal.set(signal, listeners.add(listener));
+  const listeners = listenersBySignal.getOrInsertComputed(signal, () => new Set()).add(listener);
   signal.addEventListener("abort", dispatch); // adding the same function again does nothing
   return () => {
     if (listeners.delete(listener) && listeners.size === 0) {

@@ -21,8 +21,7 @@ export class LeaseChecker {
 
   /** The holder got an answer that lets it rely on `lease` until `until`. */
   believes(lease: bigint, until: number, now: number): void {
-    const belief = this.beliefs.get(lease) ?? { until: 0, endedAt: null, lock: null };
-    this.beliefs.set(lease, belief);
+    const belief = this.beliefs.getOrInsertComputed(lease, () => ({ until: 0, endedAt: null, lock: null }));
     belief.until = Math.max(belief.until, until);
     this.check(lease, belief, now);
   }

@@ -54,8 +54,7 @@ export class MemoryChecker implements Observer {
   }
 
   private lifeOf(index: number, store: KvStore): Life {
-    const life = this.lives.get(index) ?? { stores: [], memoryBytes: 0, firstBytes: 0 };
-    this.lives.set(index, life);
+    const life = this.lives.getOrInsertComputed(index, () => ({ stores: [], memoryBytes: 0, firstBytes: 0 }));
     if (!life.stores.includes(store)) {
       life.firstBytes = store.memoryBytes;
     }

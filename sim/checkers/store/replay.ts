@@ -102,9 +102,7 @@ export class Replay {
     for (const { revision, key, pair } of model.versions.all.slice(changes.length)) {
       changes.push({ revision, key: labelOf(key), value: pair === undefined ? null : labelOf(pair.value) });
     }
-    const atRevision = runs.get(reply.revision) ?? [];
-    runs.set(reply.revision, atRevision);
-    atRevision.push({ command: bytes, reply });
+    runs.getOrInsert(reply.revision, []).push({ command: bytes, reply });
     this.onRan(origin, command, reply);
     const writes = writesOf(command, reply);
     if (reply.kind === "leaseGranted") {

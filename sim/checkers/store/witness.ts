@@ -132,7 +132,7 @@ export class WitnessChecker implements Observer {
         continue;
       }
       if (input.op === "delete") {
-        undecided.set(key, [...(undecided.get(key) ?? []), operation]);
+        undecided.getOrInsert(key, []).push(operation);
       } else {
         this.checkUnacknowledged(operation, input.value);
       }
@@ -154,12 +154,7 @@ export class WitnessChecker implements Observer {
   private onExecution(execution: Execution): void {
     const { kind, key, value } = execution;
     if (kind === "delete" || value === null) {
-      const deletions = this.deletions.get(key);
-      if (deletions === undefined) {
-        this.deletions.set(key, [{ execution, claimed: false }]);
-      } else {
-        deletions.push({ execution, claimed: false });
-      }
+      this.deletions.getOrInsert(key, []).push({ execution, claimed: false });
       return;
     }
     const before = this.writes.get(value);

@@ -6,11 +6,6 @@ export type Clocked = { readonly clock: Clock };
 export function perServer<T extends object>(make: (clock: Clock) => T): (server: Clocked) => T {
   const made = new WeakMap<Clock, T>();
   return ({ clock }) => {
-    let value = made.get(clock);
-    if (value === undefined) {
-      value = make(clock);
-      made.set(clock, value);
-    }
-    return value;
+    return made.getOrInsertComputed(clock, make);
   };
 }

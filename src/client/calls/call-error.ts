@@ -234,8 +234,7 @@ function listTogether(errors: readonly StoreError[]): string {
   const placeholder = "\0";
   const endpointsByText = new Map<string, string[]>();
   for (const { message, endpoint = "" } of errors) {
-    const text = message.replace(endpoint, placeholder);
-    endpointsByText.set(text, [...(endpointsByText.get(text) ?? []), endpoint]);
+    endpointsByText.getOrInsert(message.replace(endpoint, placeholder), []).push(endpoint);
   }
   return [...endpointsByText].map(([text, endpoints]) => text.replace(placeholder, () => endpoints.join(", "))).join("; ");
 }

@@ -76,12 +76,7 @@ export class Servers {
     if (this.isClosed) {
       throw new StoreError("the client is closed", { code: "cancelled" });
     }
-    let connection = this.connections.get(endpoint);
-    if (connection === undefined) {
-      connection = new Connection(endpoint, this.settings, this.cluster);
-      this.connections.set(endpoint, connection);
-    }
-    return connection;
+    return this.connections.getOrInsertComputed(endpoint, () => new Connection(endpoint, this.settings, this.cluster));
   }
 
   /** Asks this server last from now on. */

@@ -91,8 +91,7 @@ export async function update<V, R extends V | typeof DELETE>(
     }
   };
   const id = idOf(key);
-  const queue = core.updates.get(id) ?? new Turnstile(1);
-  core.updates.set(id, queue);
+  const queue = core.updates.getOrInsertComputed(id, () => new Turnstile(1));
   try {
     return await core.caller.startWait.run(() => queue.run(work, bounds, core.caller.settings.timeoutMs), bounds);
   } finally {

@@ -25,9 +25,7 @@ const staticByName = new Map<string, number>();
 const staticByField = new Map<string, number>();
 for (const [i, [name, value]] of STATIC_TABLE.entries()) {
   staticByField.set(`${name}\0${value}`, i + 1);
-  if (!staticByName.has(name)) {
-    staticByName.set(name, i + 1);
-  }
+  staticByName.getOrInsert(name, i + 1);
 }
 
 const INITIAL_BYTES = 1024;

@@ -88,12 +88,7 @@ export class CallCounts {
 
   /** The counts for a full path. Call it only for methods that exist, because each entry is kept. */
   of(path: string): MethodCounts {
-    let counts = this.methods.get(path);
-    if (counts === undefined) {
-      counts = new MethodCounts(this.nowMicros);
-      this.methods.set(path, counts);
-    }
-    return counts;
+    return this.methods.getOrInsertComputed(path, () => new MethodCounts(this.nowMicros));
   }
 
   all(): ReadonlyMap<string, MethodCounts> {

@@ -31,11 +31,7 @@ export type Fields = {
 /** Calls `read` once for each certificate. Its result must depend on nothing else, such as the time. */
 export function onceEach<T>(read: (certificate: X509Certificate) => T): (certificate: X509Certificate) => T {
   const results = new WeakMap<X509Certificate, T>();
-  return (certificate) => {
-    const result = results.get(certificate) ?? read(certificate);
-    results.set(certificate, result);
-    return result;
-  };
+  return (certificate) => results.getOrInsertComputed(certificate, read);
 }
 
 /** Throws if the certificate is malformed, or has an extension twice. */

@@ -71,8 +71,7 @@ export function shownOn(socket: TLSSocket, anchors: Trust["anchors"]): Chain | u
 
 function parseOnce(der: Buffer): X509Certificate {
   const key = der.toString("latin1");
-  const certificate = parsed.get(key) ?? parse(der);
-  parsed.set(key, certificate);
+  const certificate = parsed.getOrInsertComputed(key, () => parse(der));
   if (parsed.size > PARSED_MAX) {
     parsed.delete(parsed.keys().next().value ?? "");
   }

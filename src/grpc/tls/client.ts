@@ -146,8 +146,7 @@ export function isForHost(certificate: X509Certificate, expected: string): boole
  * secret after the other. Only the failure of the last is a refusal.
  */
 function withSecret(target: Target, secrets: readonly Secret[], policy: TlsPolicy): Socket {
-  const indexes = SECRET_INDEXES.get(secrets) ?? new Map<string, number>();
-  SECRET_INDEXES.set(secrets, indexes);
+  const indexes = SECRET_INDEXES.getOrInsertComputed(secrets, () => new Map<string, number>());
   const address = `${target.host} ${target.port}`;
   const index = indexes.get(address) ?? (policy.minVersion === "TLSv1.3" ? 0 : undefined);
   const version = index === undefined ? "TLSv1.2" : "TLSv1.3";

@@ -16,11 +16,7 @@ export function resultLine(schema: DescMessage, message: Uint8Array, rest?: Uint
   if (rest === undefined) {
     return lineOf(schema, message);
   }
-  let line = sharedLines.get(message);
-  if (line === undefined) {
-    line = lineOf(schema, message);
-    sharedLines.set(message, line);
-  }
+  const line = sharedLines.getOrInsertComputed(message, () => lineOf(schema, message));
   if (rest.length === 0) {
     return line;
   }

@@ -28,12 +28,12 @@ export const STABLE_MS_MAX = 300_000;
 const STABLE_DOUBLINGS_MAX = 16;
 
 export function watchedOf({ membership }: ReplicaState, replica: ReplicaId): Watched {
-  let watched = membership.watched.get(replica);
-  if (watched === undefined) {
-    watched = { absentSince: null, unfitSince: null, unfitDecided: SLOT_ZERO, fitSince: null };
-    membership.watched.set(replica, watched);
-  }
-  return watched;
+  return membership.watched.getOrInsertComputed(replica, () => ({
+    absentSince: null,
+    unfitSince: null,
+    unfitDecided: SLOT_ZERO,
+    fitSince: null,
+  }));
 }
 
 /** A new coordinator discards its observations. One that only moved to a new ballot of its own keeps them. */

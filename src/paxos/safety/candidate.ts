@@ -44,11 +44,11 @@ export function onPromise(state: ReplicaState, out: Outbox, peer: Peer, reply: P
   if (candidate === null || !equalBallots(reply.ballot, candidate.ballot)) {
     return;
   }
-  let collection = candidate.promises.get(peer.replica);
-  if (collection === undefined) {
-    collection = { complete: null, incoming: new Map(), incomingId: null };
-    candidate.promises.set(peer.replica, collection);
-  }
+  const collection = candidate.promises.getOrInsertComputed(peer.replica, () => ({
+    complete: null,
+    incoming: new Map(),
+    incomingId: null,
+  }));
   const parts = collect(collection, reply);
   if (parts === null) {
     return;

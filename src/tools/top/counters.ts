@@ -82,8 +82,7 @@ export class Counters implements Source {
   }
 
   private ask(endpoint: string): Asked {
-    const asked = this.asked.get(endpoint) ?? { reading: {}, isNew: false, pending: undefined };
-    this.asked.set(endpoint, asked);
+    const asked = this.asked.getOrInsertComputed(endpoint, () => ({ reading: {}, isNew: false, pending: undefined }));
     // A late answer is shown before the next one is asked for.
     if (asked.pending === undefined && !(asked.isNew && asked.reading.gap !== GAP.first && asked.reading.gap !== GAP.silent)) {
       const before = asked.reading.answer;

@@ -52,10 +52,9 @@ async function added(pages: AsyncIterable<readonly Folder[]>): Promise<readonly 
   for await (const page of pages) {
     for (const { name, keys, bytes } of page) {
       const id = idOf(name);
-      const sum = sums.get(id) ?? { name: new Uint8Array(name), keys: 0, bytes: 0 };
+      const sum = sums.getOrInsertComputed(id, () => ({ name: new Uint8Array(name), keys: 0, bytes: 0 }));
       sum.keys += keys;
       sum.bytes += bytes;
-      sums.set(id, sum);
     }
   }
   return [...sums.values()].sort((a, b) => b.bytes - a.bytes);

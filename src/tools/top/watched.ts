@@ -110,11 +110,13 @@ export class Watched implements Source {
   private count(key: Uint8Array, bytes: number): void {
     const name = key.subarray(0, folderLength(key, this.depth));
     const id = idOf(name);
-    let row = this.rows.get(id);
-    if (row === undefined) {
-      row = { ...noRates(), name: new Uint8Array(name), isUser: false, waiting: 0, connection: "" };
-      this.rows.set(id, row);
-    }
+    const row = this.rows.getOrInsertComputed(id, () => ({
+      ...noRates(),
+      name: new Uint8Array(name),
+      isUser: false,
+      waiting: 0,
+      connection: "",
+    }));
     row.writes++;
     row.bytesIn += bytes;
   }

@@ -57,8 +57,7 @@ export class SharedEvents {
     const { pairs } = this;
     assert(pairs !== undefined, "the events are pinned");
     const isFull = ({ bytes }: Run, nextBytes: number): boolean => bytes + nextBytes >= bytesMax;
-    const measuring = this.measurings.get(bytesMax) ?? new SharedWork(measureRuns(pairs.slices, LISTED_EVENTS, isFull));
-    this.measurings.set(bytesMax, measuring);
+    const measuring = this.measurings.getOrInsertComputed(bytesMax, () => new SharedWork(measureRuns(pairs.slices, LISTED_EVENTS, isFull)));
     const runs = yield* measuring.result();
     const allBytes = runs.reduce((sum, { bytes }) => sum + bytes, 0);
     if (this.copying === undefined && this.answers > 1 && this.room.bytes + allBytes <= this.room.bytesMax()) {

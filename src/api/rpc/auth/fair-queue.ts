@@ -22,8 +22,7 @@ class FairQueue {
 
   /** Settles as `task` does, once `runNext` has chosen it. */
   add<T>(party: Party, task: () => Promise<T>): Promise<T> {
-    const queue = this.waiting.get(party.key) ?? { party, tasks: [] };
-    this.waiting.set(party.key, queue);
+    const queue = this.waiting.getOrInsertComputed(party.key, () => ({ party, tasks: [] }));
     return new Promise((resolve, reject) => queue.tasks.push(() => task().then(resolve, reject)));
   }
 

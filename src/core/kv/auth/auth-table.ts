@@ -111,12 +111,7 @@ export class AuthTable {
     if (role === undefined) {
       return NO_RANGES;
     }
-    let ranges = this.rangesByRole.get(role);
-    if (ranges === undefined) {
-      ranges = rangesOfRole(role);
-      this.rangesByRole.set(role, ranges);
-    }
-    return ranges;
+    return this.rangesByRole.getOrInsertComputed(role, rangesOfRole);
   }
 
   /** Adds a user, or replaces the one with this id. */

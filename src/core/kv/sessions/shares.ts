@@ -14,8 +14,7 @@ export class Shares {
 
   /** Adds a session as its owner's most recently used. Its replies are counted one by one. */
   add(session: Session): void {
-    const share = this.byOwner.get(session.owner) ?? { sessions: 0, replies: 0, order: new Chain<Place>() };
-    this.byOwner.set(session.owner, share);
+    const share = this.byOwner.getOrInsertComputed(session.owner, () => ({ sessions: 0, replies: 0, order: new Chain<Place>() }));
     session.place = { session, share, before: undefined, after: undefined };
     share.order.append(session.place);
     share.sessions++;

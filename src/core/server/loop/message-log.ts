@@ -104,8 +104,7 @@ export class MessageLog {
     if (!REQUESTS.has(message.kind) && !ANSWERS.has(message.kind)) {
       return null;
     }
-    const shown = this.shown.get(asker) ?? { views: { ordinary: "", preVote: "" }, pingAt: 0, seqs: [], informed: 0 };
-    this.shown.set(asker, shown);
+    const shown = this.shown.getOrInsertComputed(asker, () => ({ views: { ordinary: "", preVote: "" }, pingAt: 0, seqs: [], informed: 0 }));
     switch (message.kind) {
       case "ping":
         return this.takePing(shown, message, asker) ? shortened(message) : null;

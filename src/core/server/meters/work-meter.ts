@@ -87,9 +87,7 @@ export class WorkMeter implements WorkCounts {
     }
     for (const [address, { lastPong, roundTrip }] of peers) {
       if (lastPong >= since && roundTrip > 0) {
-        const trips = this.roundTrips.get(address) ?? new Durations();
-        trips.add(roundTrip);
-        this.roundTrips.set(address, trips);
+        this.roundTrips.getOrInsertComputed(address, () => new Durations()).add(roundTrip);
       }
     }
   }

@@ -419,12 +419,7 @@ export class WriteQueue implements ReplySink {
     if (session === NO_SESSION) {
       return write;
     }
-    let ofSession = this.others.get(session);
-    if (ofSession === undefined) {
-      ofSession = new Map();
-      this.others.set(session, ofSession);
-    }
-    ofSession.set(seq, write);
+    this.others.getOrInsertComputed(session, () => new Map()).set(seq, write);
     return write;
   }
 

@@ -166,11 +166,7 @@ function takeEffect(history: History, from: number, configuration: Configuration
 }
 
 function recordVote(history: History, replica: ReplicaId, { ballot, slot, batch }: Extract<WalRecord, { kind: "accept" }>): void {
-  let bySlot = history.votes.get(slot);
-  if (bySlot === undefined) {
-    bySlot = new Map();
-    history.votes.set(slot, bySlot);
-  }
+  const bySlot = history.votes.getOrInsertComputed(slot, () => new Map());
   const key = formatBallot(ballot);
   const vote = bySlot.get(key);
   if (vote === undefined) {
@@ -283,8 +279,7 @@ export type Proposal = { readonly ballot: Ballot; readonly slot: Slot; readonly 
 
 function checkUse(history: History, { ballot, slot, batch, epoch }: Proposal): void {
   const key = formatBallot(ballot);
-  const use = history.uses.get(key) ?? { epoch, last: 0, entry: null };
-  history.uses.set(key, use);
+  const use = history.uses.getOrInsertComputed(key, () => ({ epoch, last: 0, entry: null }));
   demand(use.epoch === epoch, 7, () => `${key} proposes in epoch ${use.epoch}, and in epoch ${epoch}`);
   demand(use.entry === null || slot <= use.entry, 9, () => `${key} proposes in slot ${slot} above its configuration entry in ${use.entry}`);
   if (batch.kind === "configuration") {

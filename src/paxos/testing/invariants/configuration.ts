@@ -17,12 +17,7 @@ export function isQuorumOf({ voters, tieBreak }: Configuration, isIn: (replica: 
 const texts = new WeakMap<Configuration, string>();
 
 function textOf(configuration: Configuration): string {
-  let text = texts.get(configuration);
-  if (text === undefined) {
-    text = encodeConfiguration(configuration).join(" ");
-    texts.set(configuration, text);
-  }
-  return text;
+  return texts.getOrInsertComputed(configuration, () => encodeConfiguration(configuration).join(" "));
 }
 
 export function isSameConfiguration(a: Configuration, b: Configuration): boolean {

@@ -45,14 +45,5 @@ export function checkHistory(history: readonly Operation[], options: CheckOption
 
 /** The operations of each key, keys in the order in which they first appear. */
 export function byKey(history: readonly Operation[]): ReadonlyMap<string, readonly Operation[]> {
-  const keys = new Map<string, Operation[]>();
-  for (const operation of history) {
-    const operations = keys.get(operation.key);
-    if (operations === undefined) {
-      keys.set(operation.key, [operation]);
-    } else {
-      operations.push(operation);
-    }
-  }
-  return keys;
+  return Map.groupBy(history, ({ key }) => key);
 }

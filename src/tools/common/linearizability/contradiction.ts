@@ -162,33 +162,24 @@ class Visibility {
   private note(operation: Operation): void {
     const { input, output, outcome } = operation;
     if (!isRead(operation)) {
-      append(this.writers, writtenBy(operation), operation);
+      this.writers.getOrInsert(writtenBy(operation), []).push(operation);
     }
     if (input.op === "get") {
       if (outcome === "ok" && output?.value !== undefined) {
-        append(this.lookers, output.value, operation);
+        this.lookers.getOrInsert(output.value, []).push(operation);
       }
     } else if (input.op === "delete" && outcome === "ok" && output?.deleted !== undefined) {
       if (output.deleted) {
         this.opponents.push(operation);
       } else {
-        append(this.lookers, null, operation);
+        this.lookers.getOrInsert(null, []).push(operation);
       }
     } else if (input.op === "cas") {
-      append(this.lookers, input.expected, operation);
+      this.lookers.getOrInsert(input.expected, []).push(operation);
       if (outcome === "ok" && output?.swapped !== true) {
         this.opponents.push(operation);
       }
     }
-  }
-}
-
-function append<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
-  const list = lists.get(key);
-  if (list === undefined) {
-    lists.set(key, [value]);
-  } else {
-    list.push(value);
   }
 }
 

@@ -75,12 +75,7 @@ function gatherKinds(unknown: ReadonlyArray<{ readonly start: number; readonly a
   const gathered = new Map<string, { readonly access: RegisterAccess; readonly starts: number[] }>();
   for (const { start, access } of unknown) {
     const name = `${access.need} ${access.write}`;
-    const kind = gathered.get(name);
-    if (kind === undefined) {
-      gathered.set(name, { access, starts: [start] });
-    } else {
-      kind.starts.push(start);
-    }
+    gathered.getOrInsert(name, { access, starts: [] }).starts.push(start);
   }
   let from = 0;
   return [...gathered.values()].map(({ access, starts }) => {

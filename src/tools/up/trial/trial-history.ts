@@ -37,12 +37,7 @@ export class TrialHistory {
   }
 
   add(operation: Operation): void {
-    const known = this.open.get(operation.key);
-    if (known === undefined) {
-      this.open.set(operation.key, { operations: [operation], isChecked: false, isLost: false });
-    } else {
-      known.operations.push(operation);
-    }
+    this.open.getOrInsert(operation.key, { operations: [], isChecked: false, isLost: false }).operations.push(operation);
   }
 
   /** Checks all operations on `key`. Call it after the key was read. */

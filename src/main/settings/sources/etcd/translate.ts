@@ -128,7 +128,7 @@ function applyRules(to: Translation): void {
       to.ignore([{ text, origin }], `but refused by a server without data, because ${rule.reason}`);
     } else if (rule.kind === "ignored" && rule.isMet?.(text) !== true) {
       const { reason = "Synod has no such setting (docs/etcd/flags.md)" } = rule;
-      ignored.set(reason, [...(ignored.get(reason) ?? []), { text, origin }]);
+      ignored.getOrInsert(reason, []).push({ text, origin });
     }
   }
   for (const [reason, values] of ignored) {

@@ -272,14 +272,14 @@ function translateMembers(to: Translation, self: Value, members: readonly Url[],
 
 /** Reads `name=url,name=url`. A name may appear with several URLs. */
 function membersOf(list: Value | undefined): ReadonlyMap<string, readonly Url[]> {
-  const members = new Map<string, readonly Url[]>();
+  const members = new Map<string, Url[]>();
   for (const { text, origin } of itemsOf(list)) {
     const [name = "", written] = text.split("=");
     if (written === undefined) {
       throw new SettingError(`${origin.where} has '${text}'; expected name=URL`, `${origin.prefix}node1=http://10.0.0.1:2380`);
     }
     const url = readUrl({ text: written, origin: { ...origin, prefix: `${origin.prefix}${name}=` } });
-    members.set(name, [...(members.get(name) ?? []), url]);
+    members.getOrInsert(name, []).push(url);
   }
   return members;
 }
