@@ -32,8 +32,8 @@ interface Opened {
 
 function dial(port: number, options: Partial<ConnectOptions> = {}): Opened {
   const events: string[] = [];
-  const { promise: first, resolve: resolveFirst } = withResolvers();
-  const { promise: ended, resolve: resolveEnded } = withResolvers();
+  const { promise: first, resolve: resolveFirst } = Promise.withResolvers<string>();
+  const { promise: ended, resolve: resolveEnded } = Promise.withResolvers<string>();
   const note = (event: string, end: boolean) => {
     events.push(event);
     resolveFirst(event);
@@ -52,14 +52,6 @@ function dial(port: number, options: Partial<ConnectOptions> = {}): Opened {
   return { channel, first, events, ended };
 }
 
-function withResolvers(): { readonly promise: Promise<string>; readonly resolve: (value: string) => void } {
-  let resolve: (value: string) => void = () => {};
-  const promise = new Promise<string>((made) => {
-    resolve = made;
-  });
-  return { promise, resolve };
-}
-
 /** A stream that collects what comes. */
 function collect(): {
   readonly events: ClientStreamEvents;
@@ -68,10 +60,7 @@ function collect(): {
   onDrain: () => void;
 } {
   const messages: Buffer[] = [];
-  let resolve: (end: CallStatus) => void = () => {};
-  const end = new Promise<CallStatus>((made) => {
-    resolve = made;
-  });
+  const { promise: end, resolve } = Promise.withResolvers<CallStatus>();
   const made = {
     messages,
     end,
@@ -313,7 +302,7 @@ test("closed while the server reads nothing more: the socket is let go all the s
 });
 
 test("closed before the server has spoken: the socket is let go at once", async (context) => {
-  const { promise: accepted, resolve } = withResolvers();
+  const { promise: accepted, resolve } = Promise.withResolvers<string>();
   const { channel, socket } = dialSocket(await byHand(context, () => resolve("accepted")));
   await accepted;
   channel.close();
@@ -487,7 +476,7 @@ test("closing ends calls with CANCELLED and is silent", async () => {
 });
 
 test("an aborted connection ends at once although its queue is full and nobody reads, and is silent", async (context) => {
-  const reset = withResolvers();
+  const reset = Promise.withResolvers<string>();
   let readOn = (): void => {};
   const port = await byHand(context, (socket) => {
     socket.write(encodeFrame(FRAME.SETTINGS, 0, 0, encodeSettings([[SETTING.INITIAL_WINDOW_SIZE, 2 ** 31 - 1]])));

@@ -166,10 +166,7 @@ test("a server that says goodbye to each new connection is dialled once, not wit
 });
 
 test("a stream ends when its reader stops, or when the server falls silent", async (context) => {
-  let close = (): void => undefined;
-  const closed = new Promise<void>((resolve) => {
-    close = resolve;
-  });
+  const { promise: closed, resolve: close } = Promise.withResolvers<void>();
   const server = await serve(context, (stream) => {
     stream.on("close", close).respond(GRPC_HEADERS);
     stream.write(EMPTY_MESSAGE);

@@ -90,10 +90,7 @@ test("a server that dies after it applied a put, before its answer: the next is 
 
 test("a number that is still asked for is not called acknowledged by the writes that overtake it", async () => {
   const sessions = new FakeSessions();
-  let overtaken = (): void => undefined;
-  const others = new Promise<void>((resolve) => {
-    overtaken = resolve;
-  });
+  const { promise: others, resolve: overtaken } = Promise.withResolvers<void>();
   let refusals = 1;
   const server = await fake({
     sessions,

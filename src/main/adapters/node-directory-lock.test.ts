@@ -148,10 +148,7 @@ class Watched extends NodeFileSystem {
 for (const moment of ["before", "during"] as const) {
   test(`a commit does not count if the lock is lost ${moment} its write`, async (t) => {
     const [directory, fileSystem] = [place(t), new Watched()];
-    let end: (outcome: StorageFailure | null) => void = () => {};
-    const outcome = new Promise<StorageFailure | null>((resolve) => {
-      end = resolve;
-    });
+    const { promise: outcome, resolve: end } = Promise.withResolvers<StorageFailure | null>();
     const tools = { fileSystem, clock: new NodeClock(), random: new NodeRandom() };
     const storage = await openStorage({ ...tools, directory, segmentBytes: 256 * 1024, onFailure: end });
     const log = (): Buffer => readFileSync(join(directory, "wal-00000001.log"));

@@ -14,10 +14,7 @@ type Gate = { readonly command: ReplCommand; readonly open: () => void };
 
 /** A command that answers only when told to. */
 function gate(name: string): Gate {
-  let open = (): void => undefined;
-  const opened = new Promise<void>((resolve) => {
-    open = resolve;
-  });
+  const { promise: opened, resolve: open } = Promise.withResolvers<void>();
   const run = async (): Promise<string> => {
     await opened;
     return `${name} is done`;

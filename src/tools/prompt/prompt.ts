@@ -18,7 +18,8 @@ export type PromptOptions = {
 
 /** A prompt on a terminal. `done` resolves when the user has left. */
 export class Prompt {
-  readonly done: Promise<void>;
+  private readonly ending = Promise.withResolvers<void>();
+  readonly done = this.ending.promise;
   private readonly interpreter: Interpreter;
   private readonly options: PromptOptions;
   private readonly readline: Interface;
@@ -26,7 +27,6 @@ export class Prompt {
   private lines: string[];
   private running: AbortController | undefined;
   private isClosed = false;
-  private onDone = (): void => {};
 
   constructor(
     interpreter: Interpreter,
@@ -54,9 +54,6 @@ export class Prompt {
     });
     this.readline.on("SIGINT", () => this.onInterrupt());
     this.readline.on("error", () => undefined); // the terminal was closed and cannot be reset: "close" follows
-    this.done = new Promise((resolve) => {
-      this.onDone = resolve;
-    });
     // Ctrl-D ends only the input. The lines before it still run.
     this.readline.on("close", () => {
       this.isClosed = true;
@@ -92,7 +89,7 @@ export class Prompt {
       this.options.output.write("\n");
       this.readline.close();
     }
-    this.onDone();
+    this.ending.resolve();
   }
 
   private pump(): void {
@@ -101,7 +98,7 @@ export class Prompt {
     }
     const line = this.waiting.shift();
     if (line === undefined) {
-      return this.isClosed ? this.onDone() : this.readline.prompt();
+      return this.isClosed ? this.ending.resolve() : this.readline.prompt();
     }
     this.running = new AbortController();
     this.runLine(line, this.running.signal).finally(() => {

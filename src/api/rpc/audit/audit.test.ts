@@ -57,10 +57,7 @@ test("lines that the disk refuses are counted, logged once, and told by the next
 });
 
 test("a disk that hangs costs lines, not memory, and first those of refusals", async () => {
-  let resume = (): void => {};
-  const hanging = new Promise<void>((resolve) => {
-    resume = resolve;
-  });
+  const { promise: hanging, resolve: resume } = Promise.withResolvers<void>();
   const { audit, entries } = open(() => hanging);
   const count = WAITING_CHARACTERS_MAX / FIELD_LENGTH_MAX;
   for (let i = 0; i < count; i++) {

@@ -170,8 +170,7 @@ test("a follower falls behind for a backup that needs little more time", async (
 /** Begins a snapshot at server `at` that does not get on until the result is called. */
 function stallSnapshot(t: TestContext, { cluster }: Scene, at: number): () => void {
   const { create } = DiskSnapshotStore.prototype;
-  let goOn = (): void => {};
-  const slowDisk = new Promise<void>((resolve) => (goOn = resolve));
+  const { promise: slowDisk, resolve: goOn } = Promise.withResolvers<void>();
   t.mock.method(DiskSnapshotStore.prototype, "create", async function (this: DiskSnapshotStore, base: Parameters<typeof create>[0]) {
     await slowDisk;
     return await create.call(this, base);
