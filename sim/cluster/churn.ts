@@ -105,7 +105,10 @@ export class Churn {
       return;
     }
     host.enter(() => {
-      server.change(change, TIMEOUT_MS).then((outcome) => this.onOutcome(change, outcome));
+      server
+        .change(change, TIMEOUT_MS)
+        .then((outcome) => this.onOutcome(change, outcome))
+        .catch((error: unknown) => cluster.monitor.fail(error));
     });
     cluster.engine.stir();
   }

@@ -239,11 +239,13 @@ export class Machine {
     }
     const stopped = running.stop();
     this.options.engine.stir();
-    stopped.then(() => {
-      if (host.alive) {
-        this.end("stops");
-      }
-    });
+    stopped
+      .then(() => {
+        if (host.alive) {
+          this.end("stops");
+        }
+      })
+      .catch((error: unknown) => this.options.monitor.fail(error));
   }
 
   private async boot(host: Host): Promise<void> {

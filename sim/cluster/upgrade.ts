@@ -103,13 +103,16 @@ export class RollingUpgrade {
   private tryFinish(via: Machine | undefined): void {
     const { engine, tally, monitor, census } = this.cluster();
     via?.host?.enter(() => {
-      via.server?.change({ kind: "raiseLevel", level: NEXT_LEVEL }, TIMEOUT_MS).then(({ ok }) => {
-        tally.add(`raiseLevel ${ok ? "done" : "not done"}`);
-        this.isFinished ||= ok;
-        if (ok && census.level < NEXT_LEVEL) {
-          monitor.fail(new Violation("level", "an operator is told that the upgrade is finished, and the cluster is at the old level"));
-        }
-      });
+      via.server
+        ?.change({ kind: "raiseLevel", level: NEXT_LEVEL }, TIMEOUT_MS)
+        .then(({ ok }) => {
+          tally.add(`raiseLevel ${ok ? "done" : "not done"}`);
+          this.isFinished ||= ok;
+          if (ok && census.level < NEXT_LEVEL) {
+            monitor.fail(new Violation("level", "an operator is told that the upgrade is finished, and the cluster is at the old level"));
+          }
+        })
+        .catch((error: unknown) => monitor.fail(error));
     });
     engine.stir();
   }

@@ -27,7 +27,7 @@ function promptOver(more: readonly ReplCommand[]) {
   const output = new PassThrough({ encoding: "utf8" });
   const interpreter = new Interpreter(openStore({ endpoints: ["127.0.0.1:1"] }), more);
   const prompt = new Prompt(interpreter, { prompt: "> ", history: join(temporaryFolder(), "h"), input, output });
-  return { input, prompt, said: () => String(output.read() ?? "") };
+  return { input, interpreter, prompt, said: () => String(output.read() ?? "") };
 }
 
 test("one line at a time: a line typed while another runs waits for it", async () => {
@@ -43,6 +43,15 @@ test("one line at a time: a line typed while another runs waits for it", async (
   const text = said();
   assert.ok(text.startsWith("SLOW is done\nFAST is done\nInvalid command.\nCommands: GET key, "), text);
   assert.equal(text.match(/FAST is done/g)?.length, 1, "nothing runs after EXIT");
+});
+
+test("a failure of the prompt itself closes it, and reaches its caller", async (t) => {
+  const { input, interpreter, prompt } = promptOver([]);
+  const run = t.mock.method(interpreter, "run", () => Promise.reject(new Error("broken")));
+  input.write("help\nhelp\n");
+  await assert.rejects(prompt.done, /broken/);
+  assert.equal(run.mock.callCount(), 1);
+  assert.ok(input.isPaused());
 });
 
 test("notices appear above the prompt's line; closing from outside ends the prompt", async () => {

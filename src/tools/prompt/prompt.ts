@@ -16,7 +16,7 @@ export type PromptOptions = {
   readonly output: NodeJS.WritableStream & { readonly isTTY?: boolean };
 };
 
-/** A prompt on a terminal. `done` resolves when the user has left. */
+/** A prompt on a terminal. `done` resolves when the user has left, and rejects if the prompt itself fails. */
 export class Prompt {
   private readonly ending = Promise.withResolvers<void>();
   readonly done = this.ending.promise;
@@ -101,10 +101,15 @@ export class Prompt {
       return this.isClosed ? this.ending.resolve() : this.readline.prompt();
     }
     this.running = new AbortController();
-    this.runLine(line, this.running.signal).finally(() => {
-      this.running = undefined;
-      this.pump();
-    });
+    this.runLine(line, this.running.signal)
+      .then(() => {
+        this.running = undefined;
+        this.pump();
+      })
+      .catch((error: unknown) => {
+        this.ending.reject(error);
+        this.close();
+      });
   }
 
   private async runLine(line: string, signal: AbortSignal): Promise<void> {

@@ -16,12 +16,8 @@ import { runPiped } from "./piped.ts";
 import { openStore } from "./store.ts";
 import { runTour, SAMPLE_PAIRS } from "./tour.ts";
 
-const cleanups: Array<() => void> = [];
-after(() => {
-  for (const cleanup of cleanups) {
-    cleanup();
-  }
-});
+const cleanups: Array<() => Promise<void>> = [];
+after(() => Promise.all(cleanups.map((cleanup) => cleanup())));
 
 async function start(
   behaviour: FakeBehaviour = {},
@@ -29,8 +25,8 @@ async function start(
 ): Promise<{ fake: FakeServer; interpreter: Interpreter }> {
   const fake = await startFakeServer(behaviour);
   const client = openStore({ endpoints: [fake.endpoint] });
-  cleanups.push(() => {
-    client.close();
+  cleanups.push(async () => {
+    await client.close();
     fake.kill();
   });
   return { fake, interpreter: new Interpreter(client, more) };

@@ -5,6 +5,7 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { messageOf } from "../../base/errors.ts";
 import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.ts";
 import { GRPC_STATUS } from "../../grpc/terms/status.ts";
 import { DIRECTORY_MODE } from "../../main/adapters/node-file-system.ts";
@@ -149,12 +150,16 @@ export class Cluster {
     });
     this.processes.set(planned.number, server);
     this.save();
-    server.ended.then((ending) => {
-      this.save();
-      if (!ending.wasAsked) {
-        this.onDeath(server, ending);
-      }
-    });
+    server.ended
+      .then((ending) => {
+        if (!ending.wasAsked) {
+          this.onDeath(server, ending);
+        }
+        this.save();
+      })
+      .catch((error: unknown) =>
+        this.onWarning(planned.number, { code: "end-not-recorded", text: `Its end was not recorded: ${messageOf(error)}` }),
+      );
     return server;
   }
 

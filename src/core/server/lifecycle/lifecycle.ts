@@ -146,8 +146,12 @@ export class Lifecycle {
   halt(status: number, failure: Error, why = "This server stopped after an internal failure."): void {
     const { log, onFatal } = this.options;
     this.failure ??= failure;
-    this.end(why)
-      .catch((error: unknown) => log.log("error", "close-failed", `Closing failed as well: ${String(error)}`))
-      .then(() => onFatal(status));
+    this.end(why).then(
+      () => onFatal(status),
+      (error: unknown) => {
+        log.log("error", "close-failed", `Closing failed as well: ${String(error)}`);
+        onFatal(status);
+      },
+    );
   }
 }
