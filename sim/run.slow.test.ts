@@ -1,8 +1,8 @@
 /** Many whole runs: storms are clean and cover the hard cases. A seed gives the same trace on the Node that SYNOD_OTHER_NODE names. */
 import { deepEqual, equal, notEqual, ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
+import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { IS_SHORT, ONLY_IN_FULL, sized } from "../src/base/testing/run-settings.ts";
 import { runSeeds } from "./batch.ts";
 import { type RunResult, runScenario } from "./run.ts";
@@ -107,7 +107,7 @@ test("another version of Node runs the same", {
   ok(OTHER_NODE !== undefined);
   const version = spawnSync(OTHER_NODE, ["--version"], { encoding: "utf8" }).stdout.trim();
   notEqual(version.split(".")[0], process.version.split(".")[0], "SYNOD_OTHER_NODE is another major version");
-  const script = fileURLToPath(new URL("./testing/print-traces.ts", import.meta.url));
+  const script = join(import.meta.dirname, "testing/print-traces.ts");
   const { stdout, stderr } = spawnSync(OTHER_NODE, [script, ...TRACED.map(String)], { encoding: "utf8" });
   const own: string[] = [];
   for (const seed of TRACED) {

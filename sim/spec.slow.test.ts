@@ -5,13 +5,11 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { canShrink } from "../src/base/shrinking.ts";
 import { isMajority, isQuorum } from "../src/paxos/terms/configuration.ts";
 import { replicaId } from "../src/paxos/terms/ids.ts";
-import { REPOSITORY } from "./testing/planter.ts";
 
-const ROOT = fileURLToPath(REPOSITORY);
+const ROOT = join(import.meta.dirname, "..");
 const skip = ["spin", "gcc"].some((program) => spawnSync(program, ["-V"]).error) && "needs spin and gcc: apt install spin gcc";
 const captures = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(([, captured]) => captured);
 const read = (path: string) => readFileSync(join(ROOT, path), "utf8");

@@ -11,7 +11,6 @@ import { type AddressInfo, createConnection, createServer } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
-import { fileURLToPath } from "node:url";
 import type { UnaryReply } from "./channel.ts";
 import { connect } from "./client.ts";
 import { PREFACE } from "./http2/frames.ts";
@@ -25,7 +24,7 @@ import { CLOSED_EARLY, REFUSED } from "./tls/reasons.ts";
 import { parseSecrets, type Secret, secretOf } from "./tls/secret.ts";
 import { TlsServer, type TlsServerOptions } from "./tls/server.ts";
 
-const testdata = fileURLToPath(new URL("testdata", import.meta.url));
+const testdata = join(import.meta.dirname, "testdata");
 const pem = (name: string): string => readFileSync(join(testdata, `${name}.pem`), "utf8");
 const pairOf = (name: string): KeyPair => ({ cert: pem(name), key: pem(`${name}-key`) });
 const secretNumber = (number: number): Secret => secretOf(new Uint8Array(32).fill(number));

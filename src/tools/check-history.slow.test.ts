@@ -5,10 +5,9 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { fileURLToPath } from "node:url";
 
-const LAUNCHER = fileURLToPath(new URL("../../bin/synod.cjs", import.meta.url));
-const TESTDATA = fileURLToPath(new URL("common/linearizability/testdata/", import.meta.url));
+const LAUNCHER = join(import.meta.dirname, "../../bin/synod.cjs");
+const TESTDATA = join(import.meta.dirname, "common/linearizability/testdata");
 const folder = mkdtempSync(join(tmpdir(), "synod-history-"));
 after(() => rmSync(folder, { recursive: true }));
 

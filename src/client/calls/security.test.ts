@@ -4,14 +4,13 @@ import { createPrivateKey } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { ServerCredentials } from "@grpc/grpc-js";
 import type { TlsOptions } from "../api.ts";
 import { connect } from "../connect.ts";
 import { failure } from "../testing/failure.ts";
 import { startFakeServer } from "../testing/fake-server.ts";
 
-const testdata = fileURLToPath(new URL("../../grpc/testdata", import.meta.url));
+const testdata = join(import.meta.dirname, "../../grpc/testdata");
 const file = (name: string): Buffer => readFileSync(join(testdata, `${name}.pem`));
 const pem = (name: string): string => file(name).toString();
 const OWN = { ca: pem("ca"), cert: pem("client"), key: pem("client-key") };

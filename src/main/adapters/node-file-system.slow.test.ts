@@ -9,7 +9,6 @@ import { existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSyn
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { after, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { MAPPED_BYTES } from "../../base/native.ts";
 import { DISK_TMPDIR } from "../../base/testing/run-settings.ts";
 import { openStorage, type Storage } from "../../core/storage/storage.ts";
@@ -96,7 +95,7 @@ type Child = { readonly process: ChildProcess; readonly line: () => Promise<stri
 
 /** A process with the storage of `directory`, and its lines one by one. */
 function startChild(directory: string, mode: "hold" | "write"): Child {
-  const script = fileURLToPath(new URL("./testing/storage-child.ts", import.meta.url));
+  const script = join(import.meta.dirname, "testing/storage-child.ts");
   const child = spawn(process.execPath, [script, directory, mode], { stdio: ["pipe", "pipe", "inherit"] });
   children.push(child);
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();

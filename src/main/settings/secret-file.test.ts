@@ -6,7 +6,6 @@ import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, sy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { StorageFailure } from "../../core/storage/storage-failure.ts";
 import type { Secret } from "../../grpc/tls/secret.ts";
 import { openSecretFile, readSecretFile } from "./secret-file.ts";
@@ -29,7 +28,7 @@ if (process.send !== undefined) {
 } else {
   test("the first start makes a secret that only its user may read; all that start with it, and later, use that one", async (context) => {
     const path = join(folder(context), "secret");
-    const starters = Array.from({ length: 5 }, () => fork(fileURLToPath(import.meta.url)));
+    const starters = Array.from({ length: 5 }, () => fork(import.meta.filename));
     const told = starters.map((starter) => once(starter, "message"));
     for (const starter of starters) {
       starter.send(path);

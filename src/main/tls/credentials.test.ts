@@ -8,7 +8,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { connect as connectTls } from "node:tls";
-import { fileURLToPath } from "node:url";
 import type { ServerConfig } from "../../core/server/terms/config.ts";
 import type { Logger } from "../../core/server/terms/logger.ts";
 import { StorageFailure } from "../../core/storage/storage-failure.ts";
@@ -23,7 +22,7 @@ import { exposureOf } from "../listeners.ts";
 import { CLIENT_SETTINGS, expiryText, PEER_SETTINGS, readCertificates } from "./certificate-files.ts";
 import { Credentials } from "./credentials.ts";
 
-const testdata = fileURLToPath(new URL("../../grpc/testdata", import.meta.url));
+const testdata = join(import.meta.dirname, "../../grpc/testdata");
 const SECRET = "ab".repeat(32);
 const POLICY = { tlsMinVersion: "TLS1.2", tlsMaxVersion: "TLS1.3", cipherSuites: null } as const;
 

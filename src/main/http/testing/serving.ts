@@ -9,7 +9,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { connect as connectTls } from "node:tls";
-import { fileURLToPath } from "node:url";
 import { TestCluster } from "../../../../sim/testing/test-cluster.ts";
 import { StatusResponseSchema } from "../../../api/gen/admin_pb.ts";
 import { type Admission, barAt } from "../../../api/rpc/access.ts";
@@ -25,7 +24,7 @@ import { NodeClock } from "../../adapters/node-clock.ts";
 import { Gateway } from "../gateway.ts";
 import { pagesOf } from "../pages.ts";
 
-const testdata = fileURLToPath(new URL("../../../grpc/testdata", import.meta.url));
+const testdata = join(import.meta.dirname, "../../../grpc/testdata");
 /** The folder that `serve` shows as the web page. A test may put files there. */
 export const WEB_FOLDER = mkdtempSync(join(tmpdir(), "synod-web-"));
 process.once("exit", () => rmSync(WEB_FOLDER, { recursive: true, force: true }));
