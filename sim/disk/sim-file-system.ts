@@ -216,6 +216,10 @@ class SimFile implements File {
     });
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   close(): Promise<void> {
     if (this.closed) {
       return this.access.ask({ effect: () => {} });

@@ -1,19 +1,31 @@
 /**
  * Tells errors from other values. Jest runs a program in a context of its own, where the errors that Node makes are not `instanceof Error`.
- * So code that a program can import must ask here.
+ * So code that a program can import must ask here, or `Error.isError`.
  */
 
+/** Unlike `Error.isError`, it runs in the console's oldest browsers, and knows the errors of libraries that only inherit the prototype. */
 export function isError(value: unknown): value is Error {
   return value instanceof Error || /^\[object (Error|DOMException)\]$/.test(Object.prototype.toString.call(value));
 }
 
+/** If a block with `using` fails and its disposal fails too, a SuppressedError holds both. This is the earliest, which says more. */
+export function firstErrorOf(thrown: unknown): unknown {
+  let error = thrown;
+  while (isError(error) && "suppressed" in error && error.name === "SuppressedError") {
+    error = error.suppressed;
+  }
+  return error;
+}
+
 /** The message of anything that was thrown. */
-export function messageOf(error: unknown): string {
+export function messageOf(thrown: unknown): string {
+  const error = firstErrorOf(thrown);
   return isError(error) ? error.message : String(error);
 }
 
 /** The POSIX name that an error carries, such as ENOENT, or "". */
-export function codeOf(error: unknown): string {
+export function codeOf(thrown: unknown): string {
+  const error = firstErrorOf(thrown);
   return isError(error) && "code" in error && typeof error.code === "string" ? error.code : "";
 }
 
@@ -24,7 +36,8 @@ const FILE_SYSTEM_DAMAGE: ReadonlyMap<unknown, string> = new Map([
 ]);
 
 /** The name and the meaning of such an error; undefined for any other. */
-export function fileSystemDamageOf(error: unknown): string | undefined {
+export function fileSystemDamageOf(thrown: unknown): string | undefined {
+  const error = firstErrorOf(thrown);
   return isError(error) && "errno" in error ? FILE_SYSTEM_DAMAGE.get(error.errno) : undefined;
 }
 

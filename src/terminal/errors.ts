@@ -1,7 +1,6 @@
 /** A failure as the user sees it: one sentence, one thing to try, one exit status. It must never show a stack for a user's mistake. */
 
 import { EncodingError } from "../base/encoding.ts";
-import { isError } from "../base/errors.ts";
 import { InputTooLarge } from "../base/limited-input.ts";
 import { hidePasswords } from "../base/passwords.ts";
 import { asTyped } from "./as-typed.ts";
@@ -86,7 +85,7 @@ export function reasonOf(error: unknown): string {
   if (error instanceof InputTooLarge || error instanceof EncodingError) {
     return error.message;
   }
-  return String(isError(error) && "code" in error ? error.code : error);
+  return String(Error.isError(error) && "code" in error ? error.code : error);
 }
 
 /** The hint for a failure to read a file as text: `usual`, unless the decoder has refused the file. */

@@ -1,7 +1,6 @@
 /** The IP addresses of a peer's host. The last ones that were found stay in use while DNS does not answer. */
 
 import { splitAddress } from "../../base/address.ts";
-import { isError } from "../../base/errors.ts";
 import type { Address } from "../../paxos/terms/ids.ts";
 import type { Clock, TimerHandle } from "../ports/clock.ts";
 import type { PeerTransport } from "../ports/peer-transport.ts";
@@ -44,7 +43,7 @@ export class PeerName {
     this.timer?.cancel();
     transport.lookUp(peer, (found) => {
       if (this.state === "asking") {
-        isError(found) ? this.onFailed(found) : this.onFound(found); // a dial that follows does not ask again
+        Error.isError(found) ? this.onFailed(found) : this.onFound(found); // a dial that follows does not ask again
         this.state = "idle";
         this.timer = clock.after(LOOKUP_AGAIN_MS, () => (this.isFailing || !isRight()) && this.refresh());
       }

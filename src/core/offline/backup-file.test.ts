@@ -125,6 +125,20 @@ test("a backup is read back, and starts a cluster with the same state at a later
   }
 });
 
+test("a file that cannot be closed fails the reading, and hides no earlier finding", async (t) => {
+  const fileSystem = newDisk().fileSystem();
+  await writeBackup(fileSystem, FILE, streamOf(partsOf(store(3))));
+  const other = await fileSystem.open("/backups/other", { mode: "create", durable: false });
+  await writeAt(other, 0, utf8Encode("some other file"));
+  await other.close();
+  const open = fileSystem.open.bind(fileSystem);
+  t.mock.method(fileSystem, "open", async (...given: Parameters<FileSystem["open"]>) =>
+    Object.assign(await open(...given), { close: () => Promise.reject(Object.assign(new Error("cannot close"), { code: "EIO" })) }),
+  );
+  await assert.rejects(openBackup(fileSystem, FILE), { name: "StorageFailure", kind: "io" });
+  await assert.rejects(openBackup(fileSystem, "/backups/other"), { kind: "foreign", finding: "this is not a backup of Synod or of etcd" });
+});
+
 test("a restore makes the newest level, and a directory of its format, whatever the level of the backup", async () => {
   for (const [level, keys] of [
     [9, 0],

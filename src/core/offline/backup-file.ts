@@ -4,7 +4,7 @@
  */
 
 import { MalformedBytes } from "../../base/bytes.ts";
-import { codeOf, isError } from "../../base/errors.ts";
+import { codeOf, firstErrorOf } from "../../base/errors.ts";
 import type { Hash64 } from "../../base/hash64.ts";
 import { LEVEL_MAX } from "../../base/levels.ts";
 import { atLevel, type Configuration, genesisConfiguration } from "../../paxos/terms/configuration.ts";
@@ -55,34 +55,30 @@ const NO_FILE: Readonly<Record<string, string>> = {
 /** Verifies a backup of either store by loading its state into memory. Rejects with a StorageFailure. */
 export async function openBackup(fileSystem: FileSystem, path: string, options: OpenOptions = {}): Promise<OpenedBackup> {
   return await aboutBackup(path, async () => {
-    const file = await fileSystem.open(path, { mode: "read", durable: false, mayBlock: true });
-    try {
-      const bytes = await file.size();
-      if (await isBolt((position, length) => file.read(position, length))) {
-        const { store, isBumped, isVerified, warnings } = await openEtcdSnapshot(file, options);
-        return { kind: "etcd", store, hash: store.stateHash(), meta: null, bytes, isBumped, isVerified, warnings };
-      }
-      const meta = await readMeta(file, path);
-      const torn = new TornSessions();
-      const onRead = (read: number): void => options.onProgress?.(read, meta.bytes);
-      const store = await stateOf({ chunks: (_, roomFor) => counted(chunksOf(fileSystem, path, roomFor), onRead) }, meta, torn);
-      const [hash, isVerified] = [store.stateHash(), torn.count === 0];
-      if ((isVerified && hash !== meta.stateHash) || store.appliedSlot !== meta.index) {
-        throw new SnapshotFailure("the state is not the one that the footer describes");
-      }
-      return {
-        kind: "synod",
-        store,
-        hash,
-        meta,
-        bytes,
-        isVerified,
-        isBumped: false,
-        warnings: isVerified ? [] : [TORN],
-      };
-    } finally {
-      await file.close();
+    await using file = await fileSystem.open(path, { mode: "read", durable: false, mayBlock: true });
+    const bytes = await file.size();
+    if (await isBolt((position, length) => file.read(position, length))) {
+      const { store, isBumped, isVerified, warnings } = await openEtcdSnapshot(file, options);
+      return { kind: "etcd", store, hash: store.stateHash(), meta: null, bytes, isBumped, isVerified, warnings };
     }
+    const meta = await readMeta(file, path);
+    const torn = new TornSessions();
+    const onRead = (read: number): void => options.onProgress?.(read, meta.bytes);
+    const store = await stateOf({ chunks: (_, roomFor) => counted(chunksOf(fileSystem, path, roomFor), onRead) }, meta, torn);
+    const [hash, isVerified] = [store.stateHash(), torn.count === 0];
+    if ((isVerified && hash !== meta.stateHash) || store.appliedSlot !== meta.index) {
+      throw new SnapshotFailure("the state is not the one that the footer describes");
+    }
+    return {
+      kind: "synod",
+      store,
+      hash,
+      meta,
+      bytes,
+      isVerified,
+      isBumped: false,
+      warnings: isVerified ? [] : [TORN],
+    };
   });
 }
 
@@ -132,7 +128,8 @@ async function storeSnapshot(disk: NewDisk, backup: OpenedBackup, configuration:
 export async function aboutBackup<T>(path: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
-  } catch (error) {
+  } catch (thrown) {
+    const error = firstErrorOf(thrown);
     if (error instanceof SnapshotFailure) {
       throw new StorageFailure("corrupt", error.message, { path, remedy: REMEDY_BACKUP, cause: error });
     }
@@ -142,7 +139,7 @@ export async function aboutBackup<T>(path: string, work: () => Promise<T>): Prom
     if (error instanceof EtcdFileRefused) {
       throw new StorageFailure("foreign", error.message, { path, remedy: error.remedy, cause: error });
     }
-    if (isForbidden(error) && isError(error)) {
+    if (isForbidden(error) && Error.isError(error)) {
       throw new StorageFailure("foreign", `this user may not read it: ${error.message}`, { path, remedy: REMEDY_RIGHTS, cause: error });
     }
     const finding = NO_FILE[codeOf(error)];

@@ -94,19 +94,15 @@ export async function statusOfEtcdSnapshot(
   path: string,
   options: OpenOptions,
 ): Promise<SnapshotStatus | undefined> {
-  const file = await fileSystem.open(path, { mode: "read", durable: false, mayBlock: true });
-  try {
-    if (!(await isBolt((position, length) => file.read(position, length)))) {
-      return undefined;
-    }
-    const { revision, keys, warnings } = await readChecked(file, options, surveyStore);
-    // A reader gives each page only once.
-    const open = async (): Promise<BoltReader> => BoltReader.open((position, length) => file.read(position, length), await file.size());
-    const bolt = await open();
-    return { hash: await statusHashOf(bolt), revision, keys, bytes: bolt.bytes, version: await storageVersionOf(await open()), warnings };
-  } finally {
-    await file.close();
+  await using file = await fileSystem.open(path, { mode: "read", durable: false, mayBlock: true });
+  if (!(await isBolt((position, length) => file.read(position, length)))) {
+    return undefined;
   }
+  const { revision, keys, warnings } = await readChecked(file, options, surveyStore);
+  // A reader gives each page only once.
+  const open = async (): Promise<BoltReader> => BoltReader.open((position, length) => file.read(position, length), await file.size());
+  const bolt = await open();
+  return { hash: await statusHashOf(bolt), revision, keys, bytes: bolt.bytes, version: await storageVersionOf(await open()), warnings };
 }
 
 async function sha256Of(file: File, end: number): Promise<Uint8Array> {

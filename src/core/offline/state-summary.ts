@@ -53,14 +53,10 @@ export function summaryOfStore(store: KvStore): Summary {
 /** Reads a snapshot or a database of etcd, and holds no value in memory. Rejects with a StorageFailure. */
 export function summaryOfFile(fileSystem: FileSystem, path: string, onProgress: (done: number, all: number) => void): Promise<Summary> {
   return aboutBackup(path, async () => {
-    const file = await fileSystem.open(path, { mode: "read", durable: false, mayBlock: true });
-    try {
-      const bolt = await BoltReader.open((position, length) => file.read(position, length), await file.size());
-      const tally = new Tally();
-      return tally.finish(await readDatabase(bolt, tally, { memoryBytesMax: 0, onLeaf: () => onProgress(bolt.bytesRead, bolt.bytes) }));
-    } finally {
-      await file.close();
-    }
+    await using file = await fileSystem.open(path, { mode: "read", durable: false, mayBlock: true });
+    const bolt = await BoltReader.open((position, length) => file.read(position, length), await file.size());
+    const tally = new Tally();
+    return tally.finish(await readDatabase(bolt, tally, { memoryBytesMax: 0, onLeaf: () => onProgress(bolt.bytesRead, bolt.bytes) }));
   });
 }
 

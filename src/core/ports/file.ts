@@ -20,7 +20,8 @@ export type OpenOptions = {
   readonly mayBlock?: boolean;
 };
 
-export interface File {
+/** Disposing of a file closes it. */
+export interface File extends AsyncDisposable {
   /**
    * Writes all of `bytes` at byte `position`, extending the file if needed. `done` is called once, never from inside the call, and `bytes`
    * must not change until then. After an error, the content of the range is unknown.

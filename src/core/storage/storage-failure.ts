@@ -4,7 +4,7 @@
  */
 
 import { AssertionFailure } from "../../base/assert.ts";
-import { codeOf, fileSystemDamageOf, isError, isUnreadable, messageOf } from "../../base/errors.ts";
+import { codeOf, fileSystemDamageOf, firstErrorOf, isUnreadable, messageOf } from "../../base/errors.ts";
 
 /**
  * The kinds of failure.
@@ -77,9 +77,9 @@ const REMEDIES_OF_PLACE: Readonly<Record<string, string>> = {
 /** The failure for a data directory that cannot be created or used at this path. Falls back to `failureOf` if the path is not the cause. */
 export function failureOfPlace(error: unknown, directory: string, action: string): StorageFailure {
   const remedy = REMEDIES_OF_PLACE[codeOf(error)];
-  return remedy === undefined || error instanceof StorageFailure || !isError(error)
+  return remedy === undefined
     ? failureOf(error, directory, action)
-    : new StorageFailure("foreign", `cannot be the data_dir: ${error.message}`, { path: directory, remedy, cause: error });
+    : new StorageFailure("foreign", `cannot be the data_dir: ${messageOf(error)}`, { path: directory, remedy, cause: error });
 }
 
 /** Whether an error of the File port means that the disk, or our quota on it, is full. */
@@ -93,7 +93,8 @@ export function isForbidden(error: unknown): boolean {
 }
 
 /** Converts an error of the File port to a StorageFailure, unless it is one already. A failed assertion is a bug, and is rethrown. */
-export function failureOf(error: unknown, path: string, action: string): StorageFailure {
+export function failureOf(thrown: unknown, path: string, action: string): StorageFailure {
+  const error = firstErrorOf(thrown);
   if (error instanceof AssertionFailure) {
     throw error;
   }

@@ -248,12 +248,8 @@ async function recover(settings: Settings, inventory: Extract<Inventory, { kind:
  * All earlier items were synced, but this one may have been read from the system's cache, which may have dropped it since.
  */
 async function confirmLastItem(fileSystem: FileSystem, { lastItem }: RecoveredLog): Promise<void> {
-  const file = await fileSystem.open(lastItem.path, { mode: "update", durable: true });
-  try {
-    await writeAt(file, lastItem.position, lastItem.bytes);
-  } finally {
-    await file.close();
-  }
+  await using file = await fileSystem.open(lastItem.path, { mode: "update", durable: true });
+  await writeAt(file, lastItem.position, lastItem.bytes);
 }
 
 type Parts = {

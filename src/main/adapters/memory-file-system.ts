@@ -121,6 +121,10 @@ class MemoryFile implements File {
 
   async sync(): Promise<void> {}
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   async close(): Promise<void> {}
 }
 

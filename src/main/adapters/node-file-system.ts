@@ -71,12 +71,8 @@ export class NodeFileSystem implements FileSystem {
   }
 
   async syncDirectory(directory: string): Promise<void> {
-    const handle = await fsPromises.open(directory, "r");
-    try {
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
+    await using handle = await fsPromises.open(directory, "r");
+    await handle.sync();
   }
 
   async freeBytes(path: string): Promise<number> {
@@ -154,6 +150,10 @@ class NodeFile implements File {
 
   truncate(size: number): Promise<void> {
     return settled((done) => fs.ftruncate(this.descriptor, size, done));
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   async close(): Promise<void> {

@@ -84,6 +84,10 @@ class SlowFile implements File {
     return this.inner.truncate(size);
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   close(): Promise<void> {
     return this.inner.close();
   }

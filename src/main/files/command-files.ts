@@ -91,6 +91,9 @@ export class CommandFiles extends NodeFileSystem {
       size: () => file.size(),
       truncate: (size) => file.truncate(size),
       close: () => file.close(),
+      [Symbol.asyncDispose]() {
+        return this.close();
+      },
     };
   }
 }

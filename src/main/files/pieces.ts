@@ -23,17 +23,13 @@ export async function* piecesOf(file: File, from = 0, end = Number.POSITIVE_INFI
 
 /** Never reads ahead, as a stream would: Node cannot exit while a read waits for the pipe's writer. */
 export async function* piecesOfPipe(path: string): AsyncIterable<Uint8Array> {
-  const pipe = await open(path, "r");
-  try {
-    for (;;) {
-      const { buffer, bytesRead } = await pipe.read(Buffer.allocUnsafe(PIPE_BYTES), 0, PIPE_BYTES, null);
-      if (bytesRead === 0) {
-        return;
-      }
-      yield buffer.subarray(0, bytesRead);
+  await using pipe = await open(path, "r");
+  for (;;) {
+    const { buffer, bytesRead } = await pipe.read(Buffer.allocUnsafe(PIPE_BYTES), 0, PIPE_BYTES, null);
+    if (bytesRead === 0) {
+      return;
     }
-  } finally {
-    await pipe.close();
+    yield buffer.subarray(0, bytesRead);
   }
 }
 

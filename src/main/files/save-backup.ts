@@ -2,7 +2,7 @@
 import { lstatSync } from "node:fs";
 import { dirname } from "node:path";
 import { crc32 } from "node:zlib";
-import { codeOf, isError } from "../../base/errors.ts";
+import { codeOf } from "../../base/errors.ts";
 import { type Checked, type CheckOptions, checkSaved } from "../../core/offline/backup-check.ts";
 import { type BackupPart, type Saved, streamBackup } from "../../core/offline/backup-stream.ts";
 import type { File } from "../../core/ports/file.ts";
@@ -42,7 +42,7 @@ export async function saveBackup(
       return result;
     }
   } catch (error) {
-    throw isError(error) && /^E[A-Z]+$/.test(codeOf(error)) ? unwritable(error, to) : error;
+    throw Error.isError(error) && /^E[A-Z]+$/.test(codeOf(error)) ? unwritable(error, to) : error;
   }
   const remedy = "Name another file. To add a backup to a directory, use --keep.";
   throw new StorageFailure("foreign", "exists already: a backup overwrites nothing", { path: to, remedy });

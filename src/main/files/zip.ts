@@ -3,7 +3,6 @@ import { Readable } from "node:stream";
 import { crc32, createInflateRaw } from "node:zlib";
 import { type Entry, fromRandomAccessReaderPromise, RandomAccessReader } from "yauzl";
 import { MalformedBytes } from "../../base/bytes.ts";
-import { isError } from "../../base/errors.ts";
 import type { File } from "../../core/ports/file.ts";
 import { piecesOf, through } from "./pieces.ts";
 
@@ -16,7 +15,9 @@ const OPTIONS = { autoClose: false, decodeStrings: false };
 /** The content, or why this reader does not take the archive. Rejects with MalformedBytes, and so may the content. */
 export function onlyFileOf(archive: File): Promise<AsyncIterable<Uint8Array> | string> {
   return findFile(archive).catch((error: unknown) => {
-    throw isError(error) && !("syscall" in error) ? new MalformedBytes(`the zip archive is cut off or damaged (${error.message})`) : error;
+    throw Error.isError(error) && !("syscall" in error)
+      ? new MalformedBytes(`the zip archive is cut off or damaged (${error.message})`)
+      : error;
   });
 }
 

@@ -7,7 +7,7 @@ import type { Clocked } from "../../api/rpc/per-server.ts";
 import { refusal } from "../../api/rpc/terms/etcd-errors.ts";
 import type { Failure } from "../../api/rpc/terms/failure.ts";
 import { decoderFor } from "../../base/encoding.ts";
-import { isError, messageOf } from "../../base/errors.ts";
+import { codeOf, messageOf } from "../../base/errors.ts";
 import { pathOf } from "../../grpc/terms/path.ts";
 import type { GrpcServices, Outflow } from "../../grpc/terms/service.ts";
 import { GRPC_STATUS } from "../../grpc/terms/status.ts";
@@ -209,7 +209,7 @@ function unpacked(body: Buffer, { encoding = "identity", bytesMax }: Packing): U
   try {
     return gunzipSync(body, { maxOutputLength: bytesMax });
   } catch (error) {
-    const isTooLong = isError(error) && "code" in error && error.code === "ERR_BUFFER_TOO_LARGE";
+    const isTooLong = codeOf(error) === "ERR_BUFFER_TOO_LARGE";
     return isTooLong ? null : failure(GRPC_STATUS.INVALID_ARGUMENT, "the body is not gzip, although its content-encoding says so");
   }
 }

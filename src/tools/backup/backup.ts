@@ -29,17 +29,13 @@ export async function runBackup(file: string, flags: Flags): Promise<number> {
     return EXIT.ok;
   }
   const pipe = kept === undefined ? await pipeFor(file, "backup") : undefined;
-  const client = new AdminClient(await operatorOptions(flags));
-  try {
-    if (kept !== undefined) {
-      await saveToSeries(client, new Series({ directory: file, name: kept.name, now: new Date() }), kept.count);
-    } else {
-      await (pipe === undefined ? saveToFile(client, resolve(file)) : saveToPipe(client, pipe));
-    }
-    return EXIT.ok;
-  } finally {
-    client.close();
+  using client = new AdminClient(await operatorOptions(flags));
+  if (kept !== undefined) {
+    await saveToSeries(client, new Series({ directory: file, name: kept.name, now: new Date() }), kept.count);
+  } else {
+    await (pipe === undefined ? saveToFile(client, resolve(file)) : saveToPipe(client, pipe));
   }
+  return EXIT.ok;
 }
 
 /** Undefined without --keep. An empty directory is refused, because it is mostly a variable that is not set. */

@@ -4,7 +4,6 @@
  */
 
 import { AssertionFailure } from "../../../base/assert.ts";
-import { isError } from "../../../base/errors.ts";
 import type { Clock, TimerHandle } from "../../ports/clock.ts";
 import { StorageFailure } from "../../storage/storage-failure.ts";
 import type { Logger } from "../terms/logger.ts";
@@ -127,7 +126,7 @@ export class Lifecycle {
     }
     const { log, ring } = this.options;
     const isStorage = error instanceof StorageFailure;
-    const text = isError(error) ? (error.stack ?? error.message) : String(error);
+    const text = Error.isError(error) ? (error.stack ?? error.message) : String(error);
     const code = isStorage ? "storage-failure" : error instanceof AssertionFailure ? "assertion-failed" : "unexpected-error";
     log.log("fatal", code, `The server stops: ${text}`);
     if (!isStorage) {
@@ -138,7 +137,7 @@ export class Lifecycle {
     if (isStorage) {
       this.halt(EXIT_STATUS.storage, error, `The disk of this server failed, so it stops. ${error.message}`);
     } else {
-      this.halt(EXIT_STATUS.bug, isError(error) ? error : new Error(text));
+      this.halt(EXIT_STATUS.bug, Error.isError(error) ? error : new Error(text));
     }
   }
 

@@ -88,6 +88,7 @@ function heldFile(file: File, check: Check, isDurable: boolean): File {
       await file.truncate(size);
     },
     close: () => file.close(),
+    [Symbol.asyncDispose]: () => file.close(),
   };
 }
 

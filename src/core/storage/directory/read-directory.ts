@@ -2,7 +2,7 @@
  * Reads a data directory for the recovery tools. It is locked and checked as at start-up, but no boot is counted and nothing is copied or
  * deleted. Must never write to it, except for the lock's files. Where a failing disk does not take those, it is read without a lock.
  */
-import { codeOf, isError, isUnreadable } from "../../../base/errors.ts";
+import { codeOf, isUnreadable, messageOf } from "../../../base/errors.ts";
 import type { Slot } from "../../../paxos/terms/ids.ts";
 import type { SnapshotMeta } from "../../../paxos/terms/message.ts";
 import { type Durable, durableDecided } from "../../../paxos/terms/record.ts";
@@ -127,14 +127,14 @@ async function lockExisting(fileSystem: FileSystem, directory: string): Promise<
       case "ENOTDIR":
         throw new StorageFailure("foreign", "there is no such directory", { path: directory, remedy: "Check its path.", cause: error });
       case "ELOCKED":
-        throw new StorageFailure("locked", isError(error) ? error.message : "in use", {
+        throw new StorageFailure("locked", messageOf(error), {
           path: directory,
           remedy: "Stop the server that uses it first.",
           cause: error,
         });
       case "EACCES":
       case "EPERM":
-        throw new StorageFailure("foreign", `cannot be locked: ${isError(error) ? error.message : ""}`, {
+        throw new StorageFailure("foreign", `cannot be locked: ${messageOf(error)}`, {
           path: directory,
           remedy: "Run this as the user of the servers, or on a copy that can be written to: the lock is a file in the directory.",
           cause: error,

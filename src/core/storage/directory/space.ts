@@ -101,12 +101,8 @@ export class SpaceKeeper {
     const { fileSystem } = this.options;
     let complete = false;
     try {
-      const file = await fileSystem.open(path, { mode: "create", durable: false });
-      try {
-        complete = await fillZeros(file, bytes, pause);
-      } finally {
-        await file.close();
-      }
+      await using file = await fileSystem.open(path, { mode: "create", durable: false });
+      complete = await fillZeros(file, bytes, pause);
     } catch (error) {
       if (!isNoSpace(error)) {
         throw error;

@@ -60,19 +60,15 @@ export async function examineSnapshot(
   path: string,
   { expected, whole }: { readonly expected: SnapshotMeta | null; readonly whole: boolean },
 ): Promise<{ readonly meta: SnapshotMeta; readonly bytes: number }> {
-  const file = await openListed(fileSystem, path);
-  try {
-    const { meta } = await readContent(file, path);
-    if (expected !== null && !equalBytes(encoded(meta), encoded(expected))) {
-      throw corrupt(path, "is not the snapshot that the log names");
-    }
-    if (whole) {
-      await verifySnapshot(fileSystem, path, meta);
-    }
-    return { meta, bytes: await file.size() };
-  } finally {
-    await file.close();
+  await using file = await openListed(fileSystem, path);
+  const { meta } = await readContent(file, path);
+  if (expected !== null && !equalBytes(encoded(meta), encoded(expected))) {
+    throw corrupt(path, "is not the snapshot that the log names");
   }
+  if (whole) {
+    await verifySnapshot(fileSystem, path, meta);
+  }
+  return { meta, bytes: await file.size() };
 }
 
 function encoded(meta: SnapshotMeta): Uint8Array {

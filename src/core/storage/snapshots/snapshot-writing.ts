@@ -144,18 +144,14 @@ class TemporarySnapshot {
 
 /** Reads a snapshot in place from beginning to end. Throws a StorageFailure of kind corrupt unless it is what `meta` says. */
 export async function verifySnapshot(fileSystem: FileSystem, path: string, meta: SnapshotMeta, mayBlock = false): Promise<void> {
-  const file = await fileSystem.open(path, { mode: "read", durable: false, mayBlock });
-  try {
-    const content = await readContent(file, path);
-    if (content.meta.index !== meta.index || content.meta.hash !== meta.hash || content.meta.chain !== meta.chain) {
-      throw corrupt(path, "does not hold the snapshot that its name and the log state");
-    }
-    const room = new Uint8Array(Math.min(content.meta.bytes, SNAPSHOT_CHUNK_MAX));
-    for (const place of content.chunks) {
-      await readPlace(file, path, place, room);
-    }
-  } finally {
-    await file.close();
+  await using file = await fileSystem.open(path, { mode: "read", durable: false, mayBlock });
+  const content = await readContent(file, path);
+  if (content.meta.index !== meta.index || content.meta.hash !== meta.hash || content.meta.chain !== meta.chain) {
+    throw corrupt(path, "does not hold the snapshot that its name and the log state");
+  }
+  const room = new Uint8Array(Math.min(content.meta.bytes, SNAPSHOT_CHUNK_MAX));
+  for (const place of content.chunks) {
+    await readPlace(file, path, place, room);
   }
 }
 

@@ -28,18 +28,10 @@ export async function detach(fileSystem: FileSystem, directory: string, log: Rec
 }
 
 async function copy(fileSystem: FileSystem, { path, bytes }: SegmentEnd, to: string): Promise<void> {
-  const source = await fileSystem.open(path, { mode: "read", durable: false });
-  try {
-    const target = await fileSystem.open(to, { mode: "create", durable: false });
-    try {
-      for (let at = 0; at < bytes; at += PREFILL_URGENT_BYTES) {
-        await writeAt(target, at, await source.read(at, Math.min(PREFILL_URGENT_BYTES, bytes - at)));
-      }
-      await target.sync();
-    } finally {
-      await target.close();
-    }
-  } finally {
-    await source.close();
+  await using source = await fileSystem.open(path, { mode: "read", durable: false });
+  await using target = await fileSystem.open(to, { mode: "create", durable: false });
+  for (let at = 0; at < bytes; at += PREFILL_URGENT_BYTES) {
+    await writeAt(target, at, await source.read(at, Math.min(PREFILL_URGENT_BYTES, bytes - at)));
   }
+  await target.sync();
 }

@@ -82,13 +82,9 @@ function endsBefore({ newest, lastLsn }: RecoveredLog, note: EndNote): boolean {
 /** `isCopy`: the note may have been copied later than the log, while both were written. */
 async function readEndNote(fileSystem: FileSystem, path: string): Promise<{ readonly note: EndNote; readonly isCopy: boolean } | null> {
   try {
-    const file = await fileSystem.open(path, { mode: "read", durable: false });
-    try {
-      const note = decodeEndNote(await file.read(0, BLOCK_BYTES));
-      return note && { note, isCopy: note.inode !== ANY_INODE && note.inode !== (await file.inodeNumber?.()) };
-    } finally {
-      await file.close();
-    }
+    await using file = await fileSystem.open(path, { mode: "read", durable: false });
+    const note = decodeEndNote(await file.read(0, BLOCK_BYTES));
+    return note && { note, isCopy: note.inode !== ANY_INODE && note.inode !== (await file.inodeNumber?.()) };
   } catch (error) {
     if (codeOf(error) === "ENOENT" || isUnreadable(error)) {
       return null;

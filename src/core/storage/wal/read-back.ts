@@ -3,7 +3,7 @@
  * It must never return a value whose digest differs from the one asked for: a slot may have held others, and its file may be reused.
  */
 import { ByteReader, MalformedBytes } from "../../../base/bytes.ts";
-import { codeOf } from "../../../base/errors.ts";
+import { codeOf, firstErrorOf } from "../../../base/errors.ts";
 import type { Hash64 } from "../../../base/hash64.ts";
 import { readRecord } from "../../../paxos/codec/record-codec.ts";
 import type { Batch } from "../../../paxos/terms/batch.ts";
@@ -33,7 +33,8 @@ export async function readBack(fileSystem: FileSystem, segments: readonly LiveSe
       if (relevant.length > 0) {
         await searchFile(fileSystem, path, relevant, search);
       }
-    } catch (error) {
+    } catch (thrown) {
+      const error = firstErrorOf(thrown);
       if (UNOPENED.includes(codeOf(error))) {
         return null;
       }
@@ -52,19 +53,15 @@ export async function readBack(fileSystem: FileSystem, segments: readonly LiveSe
 }
 
 async function searchFile(fileSystem: FileSystem, path: string, places: readonly ValuePlace[], search: Search): Promise<void> {
-  const file = await fileSystem.open(path, { mode: "read", durable: false });
-  try {
-    const windows = new WindowReader(file);
-    for (const { position, bodyBytes } of places) {
-      const reader = new ByteReader(await windows.view(position + BATCH_HEADER_BYTES, bodyBytes));
-      while (reader.remaining > 0 && search.found.size < search.digests.length) {
-        const record = readRecord(reader);
-        if ("batch" in record && record.batch.digest === search.digests[record.slot - search.from]) {
-          search.found.set(record.slot, record.batch);
-        }
+  await using file = await fileSystem.open(path, { mode: "read", durable: false });
+  const windows = new WindowReader(file);
+  for (const { position, bodyBytes } of places) {
+    const reader = new ByteReader(await windows.view(position + BATCH_HEADER_BYTES, bodyBytes));
+    while (reader.remaining > 0 && search.found.size < search.digests.length) {
+      const record = readRecord(reader);
+      if ("batch" in record && record.batch.digest === search.digests[record.slot - search.from]) {
+        search.found.set(record.slot, record.batch);
       }
     }
-  } finally {
-    await file.close();
   }
 }

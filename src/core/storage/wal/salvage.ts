@@ -33,7 +33,10 @@ export async function salvageLog(fileSystem: FileSystem, directory: string, numb
   const segments: Segment[] = [];
   for (const path of numbers.map((number) => pathIn(directory, segmentName(number)))) {
     // A segment that cannot be opened counts as a missing one.
-    const found = await unlessDamaged(path, "read the log", () => withFile(fileSystem, path, (file) => identify(file, path)));
+    const found = await unlessDamaged(path, "read the log", async () => {
+      await using file = await openListed(fileSystem, path);
+      return await identify(file, path);
+    });
     segments.push(...(found ?? []));
   }
   const named = segments.flatMap(({ base }) => (base === null || base.replica === UNASSIGNED ? [] : base.diskId));
@@ -43,11 +46,10 @@ export async function salvageLog(fileSystem: FileSystem, directory: string, numb
   const salvage = new Salvage();
   for (const segment of segments.sort((a, b) => a.generation - b.generation)) {
     salvage.begin(segment.base);
-    await withFile(fileSystem, segment.path, async (file) => {
-      for await (const batch of soundBatches(file, segment)) {
-        salvage.add(batch.header.lsn, recordsOf(batch, segment.path));
-      }
-    });
+    await using file = await openListed(fileSystem, segment.path);
+    for await (const batch of soundBatches(file, segment)) {
+      salvage.add(batch.header.lsn, recordsOf(batch, segment.path));
+    }
   }
   return salvage.result();
 }
@@ -59,15 +61,6 @@ function recordsOf({ header, body, position }: ScannedBatch, path: string): read
   } catch (cause) {
     const remedy = "Run the version of Synod that wrote it, or leave the directory out.";
     throw cause instanceof StorageFailure ? new StorageFailure(cause.kind, cause.finding, { path, remedy, cause }) : cause;
-  }
-}
-
-async function withFile<T>(fileSystem: FileSystem, path: string, work: (file: File) => Promise<T>): Promise<T> {
-  const file = await openListed(fileSystem, path);
-  try {
-    return await work(file);
-  } finally {
-    await file.close();
   }
 }
 

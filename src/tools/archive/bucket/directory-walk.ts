@@ -63,24 +63,20 @@ async function readBatch(root: string, folder: string, resumeAfter: string, walk
 
 /** Visits a folder's entries in any order. The name of a folder ends with a slash, so that it sorts as the names in it do. */
 export async function forEachEntry(path: string, visit: (entry: string) => void): Promise<void> {
-  const folder = await opendir(path, { bufferSize: ENTRIES_A_READ }).catch(ifMissing);
-  try {
-    for (let count = 0; folder !== undefined; count++) {
-      // All but the first of each read come from its buffer. A promise for each would cost more than the reading.
-      const entry = count % ENTRIES_A_READ === 0 ? await folder.read() : folder.readSync();
-      if (entry === null) {
-        break;
-      }
-      // At the top of a volume, lost+found is closed to all but root.
-      if (!entry.name.startsWith(".") && entry.name !== "lost+found") {
-        const facts = entry.isSymbolicLink() ? await stat(join(path, entry.name)).catch(ifMissing) : entry;
-        if (facts?.isDirectory() || facts?.isFile()) {
-          visit(facts.isFile() ? entry.name : `${entry.name}/`);
-        }
+  await using folder = await opendir(path, { bufferSize: ENTRIES_A_READ }).catch(ifMissing);
+  for (let count = 0; folder !== undefined; count++) {
+    // All but the first of each read come from its buffer. A promise for each would cost more than the reading.
+    const entry = count % ENTRIES_A_READ === 0 ? await folder.read() : folder.readSync();
+    if (entry === null) {
+      break;
+    }
+    // At the top of a volume, lost+found is closed to all but root.
+    if (!entry.name.startsWith(".") && entry.name !== "lost+found") {
+      const facts = entry.isSymbolicLink() ? await stat(join(path, entry.name)).catch(ifMissing) : entry;
+      if (facts?.isDirectory() || facts?.isFile()) {
+        visit(facts.isFile() ? entry.name : `${entry.name}/`);
       }
     }
-  } finally {
-    await folder?.close();
   }
 }
 

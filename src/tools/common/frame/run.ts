@@ -1,5 +1,6 @@
 /** Runs a command line, and turns any failure into lines on stderr and an exit status. It must never hide the stack of a bug. */
 
+import { firstErrorOf } from "../../../base/errors.ts";
 import { collectGarbage } from "../../../base/native.ts";
 import { messageOf } from "../../../client/checks.ts";
 import { StoreError } from "../../../client/error.ts";
@@ -38,7 +39,7 @@ export async function runProgram(program: Program, argv: readonly string[], keep
   const onRun = (path: string): void => {
     command = path;
   };
-  const exitCode = await run(program, words, onRun).catch((error: unknown) => report(program, error, words));
+  const exitCode = await run(program, words, onRun).catch((error: unknown) => report(program, firstErrorOf(error), words));
   // Waits for the output, then exits even if a socket or stdin is still open. A closed terminal fails even an empty write.
   await ((process.stdout.isTTY && process.stdout.bytesWritten === 0) || writeStdout(""));
   process.stderr.write("", () => process.exit(exitCode));
