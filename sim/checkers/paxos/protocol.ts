@@ -252,7 +252,7 @@ export class ProtocolChecker implements Observer {
 
   /** A ReplicaId names one disk for ever (33). */
   private checkOwner(replica: ReplicaId, disk: DiskId): void {
-    const owner = this.owners.getOrInsertComputed(replica, () => disk);
+    const owner = this.owners.getOrInsert(replica, disk);
     if (owner !== disk) {
       throw new Violation("33", `replica ${replica} was given to disk ${owner}, and now to ${disk}`);
     }

@@ -20,7 +20,7 @@ export function compareExports(stores: ReadonlyMap<number, KvStore>): void {
         continue;
       }
       const hash = hashOfPieces(exportOf(store));
-      const first = firstAtSlot.getOrInsertComputed(slot, () => ({ server, hash }));
+      const first = firstAtSlot.getOrInsert(slot, { server, hash });
       if (first.hash !== hash) {
         throw new Violation("21", `after slot ${slot} n${server + 1} and n${first.server + 1} export different bytes in ${format} format`);
       }

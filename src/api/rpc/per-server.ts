@@ -5,7 +5,5 @@ export type Clocked = { readonly clock: Clock };
 /** State that all calls of one server share, made on first use. A process may run several servers, each with a clock of its own. */
 export function perServer<T extends object>(make: (clock: Clock) => T): (server: Clocked) => T {
   const made = new WeakMap<Clock, T>();
-  return ({ clock }) => {
-    return made.getOrInsertComputed(clock, make);
-  };
+  return ({ clock }) => made.getOrInsertComputed(clock, make);
 }

@@ -26,7 +26,7 @@ class WholeLines {
 
   /** What a message does while memory is tight. After "wait", its `goOn` is called. After any answer, it must `leave` at its end. */
   turnOf(gatherer: Gatherer): "gather" | "wait" | "split" {
-    const lastPoll = this.gatherers.getOrInsertComputed(gatherer, () => this.polls + gatherer.waitMsMax / POLL_MS);
+    const lastPoll = this.gatherers.getOrInsert(gatherer, this.polls + gatherer.waitMsMax / POLL_MS);
     if (this.chosen === undefined && this.timer === undefined) {
       this.choose();
     }

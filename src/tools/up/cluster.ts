@@ -158,7 +158,11 @@ export class Cluster {
         this.save();
       })
       .catch((error: unknown) =>
-        this.onWarning(planned.number, { code: "end-not-recorded", text: `Its end was not recorded: ${messageOf(error)}` }),
+        this.onWarning(planned.number, {
+          kind: "warning",
+          code: "end-not-recorded",
+          text: `Its end was not recorded: ${messageOf(error)}`,
+        }),
       );
     return server;
   }

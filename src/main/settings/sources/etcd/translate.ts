@@ -115,7 +115,7 @@ function remedyFor({ rule }: EtcdFlag): string {
 }
 
 function applyRules(to: Translation): void {
-  const ignored = new Map<string, readonly Value[]>();
+  const ignored = new Map<string, Value[]>();
   for (const { text, origin, rule } of to.given.values()) {
     if (rule.kind === "mapped") {
       const converted = rule.convert(text);
