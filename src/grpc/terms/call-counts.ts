@@ -88,7 +88,12 @@ export class CallCounts {
 
   /** The counts for a full path. Call it only for methods that exist, because each entry is kept. */
   of(path: string): MethodCounts {
-    return this.methods.getOrInsertComputed(path, () => new MethodCounts(this.nowMicros));
+    let counts = this.methods.get(path);
+    if (counts === undefined) {
+      counts = new MethodCounts(this.nowMicros);
+      this.methods.set(path, counts);
+    }
+    return counts;
   }
 
   all(): ReadonlyMap<string, MethodCounts> {

@@ -419,7 +419,12 @@ export class WriteQueue implements ReplySink {
     if (session === NO_SESSION) {
       return write;
     }
-    this.others.getOrInsertComputed(session, () => new Map()).set(seq, write);
+    let ofSession = this.others.get(session);
+    if (ofSession === undefined) {
+      ofSession = new Map();
+      this.others.set(session, ofSession);
+    }
+    ofSession.set(seq, write);
     return write;
   }
 
