@@ -5,12 +5,14 @@
 import { existsSync, readdirSync, readFileSync, renameSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { pid } from "node:process";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
-import ts from "typescript";
+import { isFunctionLike } from "typescript/ast";
+import { createFileSystemLayer } from "typescript/fs";
+import { API } from "typescript/sync";
 import { COMMON } from "./build.js";
 
-const root = join(dirname(fileURLToPath(import.meta.url)), "..");
+const root = join(import.meta.dirname, "..");
 const notes = join(root, "sim", "mutants");
 
 /** Checks must not share the planted bug, so these files import the checked layers unchanged. */
@@ -19,6 +21,10 @@ const CHECKED = ["src/paxos/", "src/core/kv/", "src/core/storage/", "src/core/se
 /** A check and its callers must agree what a violation is. */
 const SHARED = ["src/paxos/testing/invariants/cluster.ts"];
 const isWithin = (places, path) => places.some((place) => relative(root, path).startsWith(place));
+
+/** The compiler is a process, which starts on first use and ends with this one. */
+let api = null;
+const compiler = () => (api ??= new API({ cwd: root }));
 
 /** Production sources by path, tests apart. */
 let sources = null;
@@ -97,14 +103,15 @@ const parsed = new Map();
 function functionsOf(path, text) {
   const found = parsed.get(path) ?? [];
   const visit = (node) => {
-    if (ts.isFunctionLike(node) && node.body !== undefined && node.name !== undefined) {
+    if (isFunctionLike(node) && node.body !== undefined && node.name !== undefined) {
       found.push({ path, name: node.name.getText(), from: node.getStart(), text: node.getText() });
     }
-    ts.forEachChild(node, visit);
+    node.forEachChild(visit);
   };
   if (!parsed.has(path)) {
     parsed.set(path, found);
-    visit(ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true));
+    using file = compiler().createSourceFile(path, text);
+    visit(file.sourceFile);
   }
   return found;
 }
@@ -194,35 +201,14 @@ function copiesWith(bugs) {
 
 /** The compiler's errors in the changed sources. A correct patch causes none. */
 export function typeErrors(bugs) {
-  const { options } = ts.parseJsonConfigFileContent(
-    ts.readConfigFile(join(root, "tsconfig.base.json"), ts.sys.readFile).config,
-    ts.sys,
-    root,
-  );
-  const lib = [...options.lib, "lib.es2024.string.d.ts"]; // as src/client has it
-  const loose = {
-    ...options,
-    lib,
-    types: ["node"],
-    composite: false,
-    incremental: false,
-    noUnusedLocals: false,
-    noUnusedParameters: false,
-  };
-  const host = ts.createCompilerHost(loose, true);
-  const unchanged = new Map();
-  let program;
+  const { options } = compiler().parseConfigFile(join(root, "tsconfig.test.json"));
+  const compilerOptions = { ...options, noUnusedLocals: false, noUnusedParameters: false };
   return copiesWith(bugs).flatMap((texts) => {
-    const getSourceFile = (path, target) => {
-      if (texts.has(path)) {
-        return ts.createSourceFile(path, texts.get(path).text, target, true);
-      }
-      unchanged.set(path, unchanged.get(path) ?? host.getSourceFile(path, target));
-      return unchanged.get(path);
-    };
-    program = ts.createProgram([...texts.keys()], loose, { ...host, getSourceFile }, program);
-    const errors = [...texts.keys()].flatMap((path) => program.getSemanticDiagnostics(program.getSourceFile(path)));
-    return errors.map(({ file, messageText }) => `${texts.get(file.fileName).name}: ${ts.flattenDiagnosticMessageText(messageText, "\n")}`);
+    const rootFiles = [...texts.keys()];
+    const fileSystem = createFileSystemLayer([...texts].map(([path, { text }]) => [path, text]));
+    using snapshot = compiler().createSnapshot({ fileSystem, createPrograms: [{ rootFiles, compilerOptions }] });
+    const [program] = snapshot.operation.createdPrograms;
+    return program.getSemanticDiagnostics(rootFiles).map(({ fileName, text }) => `${texts.get(fileName).name}: ${text}`);
   });
 }
 

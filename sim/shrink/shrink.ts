@@ -2,7 +2,7 @@
  * Shrinks a failing scenario: it cuts the time, drops faults and simplifies the rest, running each candidate. It must never return a
  * scenario that was not seen to fail.
  */
-import { asyncProperty, check, subarray } from "fast-check";
+import { property, assert as search, subarray } from "fast-check";
 import type { Scenario } from "../scenario/scenario.ts";
 import { simplerScenarios } from "./simpler.ts";
 
@@ -105,8 +105,9 @@ class Shrinking {
 
 /** Lets fast-check try ever smaller parts of `items`, which are known to fail as a whole. */
 async function minimize<T>(items: readonly T[], fails: (part: readonly T[]) => Promise<boolean>): Promise<void> {
-  const passes = asyncProperty(subarray([...items]), async (part) => part.length < items.length && !(await fails(part)));
-  await check(passes, { examples: [[[...items]]], numRuns: 1, seed: 0 });
+  const passes = property(subarray([...items]), async (part) => part.length < items.length && !(await fails(part)));
+  // Without its reporter, a failure does not reject.
+  await search(passes, { examples: [[[...items]]], numRuns: 1, seed: 0, noDefaultPlugins: true });
 }
 
 /** The scenario with its faults over at `ms`. */

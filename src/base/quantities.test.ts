@@ -54,9 +54,9 @@ test("a duration with two meanings is refused with the cause", () => {
   assert.equal(ambiguityNote("soon"), "");
 });
 
-test("property: a printed duration is read back, up to the printer's last digit", () => {
+test("property: a printed duration is read back, up to the printer's last digit", async () => {
   const lengths = fc.oneof(fc.double({ min: 0, max: 2000, noNaN: true }), fc.nat(10_000_000), fc.integer({ min: 0, max: 4e12 }));
-  fc.assert(
+  await fc.assert(
     fc.property(lengths, (ms) => {
       // The second unit is cut off, or left out if it is zero: that loses less than an hour of a day, or a second.
       const long = parseDuration(formatDuration(ms)) ?? Number.NaN;

@@ -247,7 +247,7 @@ test("an update that cannot do so is refused with the field's path", () => {
   }
 });
 
-test("property: whatever is done to an array, each element that stays keeps what the program did not see, or the update is refused", () => {
+test("property: whatever is done to an array, each element that stays keeps what the program did not see, or the update is refused", async () => {
   const schema = z.array(z.object({ id: z.number(), at: z.coerce.date(), n: z.number() }));
   const keptOf = (id: number, hasUnknown: boolean): string => `{"id":${id},${DAY_2},${hasUnknown ? `"new":${id},` : ""}`;
   const step = fc.record({ kind: fc.constantFrom("remove", "insert", "edit", "to the front"), at: fc.nat(5) });
@@ -273,7 +273,7 @@ test("property: whatever is done to an array, each element that stays keeps what
       assert.deepEqual(JSON.parse(source), JSON.parse(`[${expected}]`));
     }
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
   assert.equal(outcomes.size, 2);
 });
 

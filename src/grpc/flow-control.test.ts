@@ -198,8 +198,8 @@ const action = fc.oneof(
   fc.record({ kind: fc.constant("settings" as const), window: fc.integer({ min: 0, max: 60_000 }) }),
 );
 
-test("no window of the peer is ever exceeded, and with enough credit every reply arrives whole", () => {
-  fc.assert(
+test("no window of the peer is ever exceeded, and with enough credit every reply arrives whole", async () => {
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
       const client = new WireClient(testServices().services);
       const sizes: number[] = [];

@@ -129,9 +129,9 @@ test("every cut in two gives the same answer", () => {
   }
 });
 
-test("byte by byte, and any other cut, gives the same answer", () => {
+test("byte by byte, and any other cut, gives the same answer", async () => {
   assert.deepEqual(serve(Array.from(whole, (_, i) => whole.subarray(i, i + 1))).output, expected);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: whole.length }), { maxLength: 20 }), (cuts) => {
       const ends = [...cuts, whole.length].sort((a, b) => a - b);
       assert.deepEqual(serve(ends.map((end, i) => whole.subarray(i === 0 ? 0 : ends[i - 1], end))).output, expected);
@@ -151,9 +151,9 @@ function mutated(bytes: Uint8Array, mutations: readonly Mutation[]): Buffer {
   return Buffer.from(mutations.reduce(mutate, bytes));
 }
 
-test("mutated sessions, in any cut, never throw at the server, and end with nothing open or held", SLOW, () => {
+test("mutated sessions, in any cut, never throw at the server, and end with nothing open or held", SLOW, async () => {
   const sessions = fc.constantFrom(whole, deferredSession());
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(mutation, { minLength: 1, maxLength: 8 }),
       fc.integer({ min: 1, max: 400 }),
@@ -179,9 +179,9 @@ test("mutated sessions, in any cut, never throw at the server, and end with noth
   );
 });
 
-test("random frames never throw at the server", () => {
+test("random frames never throw at the server", async () => {
   const one = fc.tuple(fc.integer({ min: 0, max: 11 }), fc.nat(255), fc.nat(16), fc.uint8Array({ maxLength: 40 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(one, { maxLength: 30 }), (list) => {
       const settings = frames[0] as Uint8Array;
       const { connection } = serve(
@@ -199,7 +199,7 @@ test("random frames never throw at the server", () => {
 
 test("a server's mutated answers never throw at the client, and every call ends", async () => {
   const runs: Array<Promise<unknown>> = [];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(mutation, { maxLength: 6 }), (mutations) => {
       const port = new TestPort();
       const client = new ClientConnection({ authority: "a:1", messageBytesMax: 1000, streamQueueBytesMax: 1000 }, port, {

@@ -27,8 +27,8 @@ test("grpc-timeout: units, and what is not a timeout", () => {
   }
 });
 
-test("grpc-timeout: what is formatted parses to the same or a little more, in at most eight digits", () => {
-  fc.assert(
+test("grpc-timeout: what is formatted parses to the same or a little more, in at most eight digits", async () => {
+  await fc.assert(
     fc.property(fc.double({ min: 0, max: 1e12, noNaN: true }), (ms) => {
       const text = formatTimeout(ms);
       const parsed = parseTimeout(text);
@@ -37,9 +37,11 @@ test("grpc-timeout: what is formatted parses to the same or a little more, in at
   );
 });
 
-test("status messages survive any text, and broken escapes are shown as they came", () => {
+test("status messages survive any text, and broken escapes are shown as they came", async () => {
   assert.equal(encodeStatusMessage("50 % ü\n"), "50 %25 %C3%BC%0A");
-  fc.assert(fc.property(fc.string({ unit: "grapheme" }), (text) => assert.equal(decodeStatusMessage(encodeStatusMessage(text)), text)));
+  await fc.assert(
+    fc.property(fc.string({ unit: "grapheme" }), (text) => assert.equal(decodeStatusMessage(encodeStatusMessage(text)), text)),
+  );
   assert.equal(decodeStatusMessage("100%"), "100%");
   assert.equal(decodeStatusMessage("%ff%zz"), "%ff%zz");
 });
@@ -84,11 +86,11 @@ test("metadata: text and bytes survive, reserved names stay out, joined values a
 
 const LENDER = { keep: (part: Buffer) => Buffer.from(part) };
 
-test("a message reader gives the same messages for any cut of the bytes", () => {
-  fc.assert(
+test("a message reader gives the same messages for any cut of the bytes", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 6 }),
-      fc.infiniteStream(fc.integer({ min: 1, max: 20 })),
+      fc.iterator(fc.integer({ min: 1, max: 20 }), { minLength: Infinity }),
       (messages, cuts) => {
         const bytes = Buffer.from(concatBytes(messages.map(grpcMessage)));
         const seen: Uint8Array[] = [];

@@ -125,7 +125,7 @@ async function take(viewer: Viewer, next: typeof step extends fc.Arbitrary<infer
 }
 
 test("after any puts, deletes and scrolling, the rows in view equal a fresh listing", async () => {
-  const property = fc.asyncProperty(fc.array(step, { maxLength: 30, size: "max" }), async (steps) => {
+  const property = fc.property(fc.array(step, { maxLength: 30, size: "max" }), async (steps) => {
     const viewer = new Viewer();
     await viewer.settle();
     for (const next of steps) {

@@ -1,5 +1,5 @@
 /** fast-check with the run's seed. Left alone, it would take one from the clock. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SEED } from "./run-settings.ts";
 
 fc.configureGlobal({ seed: SEED });

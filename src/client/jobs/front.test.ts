@@ -32,7 +32,7 @@ function drain(timesMs: readonly number[], limit: number, dueMsOf?: (job: number
   return counted / (keys.length / limit);
 }
 
-test("a read that is accepted has the first jobs, whatever the gaps", () => {
+test("a read that is accepted has the first jobs, whatever the gaps", async () => {
   const burst = fc.record({ jobs: fc.integer({ min: 1, max: 1500 }), gapMs: fc.nat(1e10), stepMs: fc.constantFrom(0, 1, 5000) });
   const property = fc.property(fc.array(burst, { minLength: 1, maxLength: 5 }), fc.integer({ min: 50, max: 400 }), (bursts, limit) => {
     let atMs = 1.7e12;
@@ -43,7 +43,7 @@ test("a read that is accepted has the first jobs, whatever the gaps", () => {
     });
     drain(timesMs, limit);
   });
-  fc.assert(property, { numRuns: 30 });
+  await fc.assert(property, { numRuns: 30 });
 });
 
 test("a look at 30,000 jobs counts few of them, however fast they came", () => {

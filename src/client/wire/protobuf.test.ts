@@ -66,9 +66,9 @@ function messages({ rows }: Message, schema: DescMessage): fc.Arbitrary<Twins<Re
 const generated = [...file_etcd_rpc.services, KeyValueStore].flatMap(({ methods }) => methods);
 
 for (const { path, request, response } of [KV, Watch, Lease, Cluster, Maintenance, Auth, Sessions].flatMap(Object.values)) {
-  test(`${path} is written and read as by protobuf-es`, () => {
+  test(`${path} is written and read as by protobuf-es`, async () => {
     const { input, output } = generated.find((method) => pathOf(method) === path) ?? assert.fail("no such method");
-    fc.assert(
+    await fc.assert(
       fc.property(messages(request, input), messages(response, output), (asked, answered) => {
         assert.deepEqual(fromBinary(input, new Uint8Array(encode(request, asked.ours as never))), create(input, asked.theirs));
         assert.deepEqual(decode(response, toBinary(output, create(output, answered.theirs))), answered.ours);
@@ -111,7 +111,7 @@ const damagedRanges = fc
     return bytes;
   });
 
-test("pairs are read by hand, and lazily, as by their table; damage is found before a lazy list is iterated", () => {
+test("pairs are read by hand, and lazily, as by their table; damage is found before a lazy list is iterated", async () => {
   const ByTable = message({ ...RangeResponse.fields, kvs: [2, message(KeyValue.fields), "repeated"] });
   const Lazy = message({ ...RangeResponse.fields, kvs: [2, KeyValue, "lazy"] });
   const property = fc.property(damagedRanges, (bytes) => {
@@ -128,5 +128,5 @@ test("pairs are read by hand, and lazily, as by their table; damage is found bef
     assert.deepEqual({ ...lazy, kvs: [...lazy.kvs] }, expected);
     assert.deepEqual(decode(RangeResponse, Buffer.from(encode(Lazy, { kvs: lazy.kvs }))).kvs, expected.kvs);
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
 });

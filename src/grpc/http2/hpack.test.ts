@@ -144,8 +144,8 @@ test("a list above the limit is not delivered, but keeps the table right", () =>
   assert.deepEqual(decoder.decode(Buffer.from(encoder.encode(["grpc-accept-encoding", "z"]))), ["grpc-accept-encoding", "z"]);
 });
 
-test("Huffman: every text of bytes survives", () => {
-  fc.assert(
+test("Huffman: every text of bytes survives", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       const text = Buffer.from(bytes).toString("latin1");
       const coded = new Uint8Array(huffmanLength(text));
@@ -176,8 +176,8 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.constantFrom(0, 64, 200, 1000, 4096, 65_536) },
 );
 
-test("encoder and decoder keep the same table through evictions and changes of size", () => {
-  fc.assert(
+test("encoder and decoder keep the same table through evictions and changes of size", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const encoder = new HpackEncoder();
       const decoder = new HpackDecoder(1 << 20);

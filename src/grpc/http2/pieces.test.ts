@@ -21,10 +21,10 @@ test("a gather holds little more than came, whatever was announced", () => {
   assert.ok(gather.capacity <= 10_010 * 32);
 });
 
-test("lent frames are whole, and kept ones stay so while chunks and spare buffers are overwritten", () => {
+test("lent frames are whole, and kept ones stay so while chunks and spare buffers are overwritten", async () => {
   const payloadBytes = fc.oneof(fc.integer({ min: 0, max: 40 }), fc.integer({ min: 9000, max: 17_000 }));
   const cut = fc.oneof(fc.integer({ min: 1, max: 100 }), fc.integer({ min: 5000, max: 60_000 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(payloadBytes, fc.boolean())), cut, (plan, chunkBytes) => {
       const frames = plan.map(([length], at) => Buffer.from(encodeFrame(0, 0, 1, new Uint8Array(length).fill(at))));
       const seen: Buffer[] = [];
@@ -90,9 +90,9 @@ test("a flood budget is emptied by a flood, and filled by calls and by time", ()
   assert.ok(spendAll() <= CONTROL_BUDGET.burst + CONTROL_BUDGET.earnedPerCall);
 });
 
-test("a queue sends what it got, in order; small messages that wait lie together", () => {
+test("a queue sends what it got, in order; small messages that wait lie together", async () => {
   const size = fc.oneof(fc.integer({ min: 0, max: 60 }), fc.integer({ min: 900, max: 5000 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(size, fc.integer({ min: 0, max: 4000 })), { maxLength: 60 }), (steps) => {
       const queue = new SendQueue(1, 0);
       const output = new Output({ wantFlush: () => {}, grew: () => {} });
@@ -113,9 +113,9 @@ test("a queue sends what it got, in order; small messages that wait lie together
   assert.ok(parts.length < 200, `${parts.length} arrays, each of which takes hundreds of bytes`);
 });
 
-test("output keeps the order, copies what is small, refers to what is large, and says once that it is dirty", () => {
+test("output keeps the order, copies what is small, refers to what is large, and says once that it is dirty", async () => {
   const piece = fc.oneof(fc.integer({ min: 1, max: 300 }), fc.integer({ min: REFERENCE_BYTES_MIN - 1, max: REFERENCE_BYTES_MIN + 1 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(piece, { maxLength: 30 }), { maxLength: 6 }), (rounds) => {
       let dirty = 0;
       const output = new Output({ wantFlush: () => dirty++, grew: () => {} });

@@ -64,10 +64,10 @@ function printInPieces(schema: DescMessage, bytes: Uint8Array, step: number, sli
   return messages;
 }
 
-test("property: every answer has the JSON of protobuf-es, however its bytes and its text are cut", () => {
+test("property: every answer has the JSON of protobuf-es, however its bytes and its text are cut", async () => {
   for (const schema of OUTPUTS) {
     const cut = fc.integer({ min: 1, max: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(messagesOf(schema), cut, cut, (init, step, sliceBytes) => {
         const message = create(schema, init);
         const bytes = toBinary(schema, message);

@@ -26,10 +26,10 @@ test("64 bits keep every digit, as strings and as numbers, and text that looks l
   equal(written(wire.LeaseGrantResponseSchema, { ID: id, TTL: 20n }), `{"ID":"${id}","TTL":"20"}`);
 });
 
-test("property: a whole number is exact wherever its point and exponent put it, and a further digit is refused", () => {
+test("property: a whole number is exact wherever its point and exponent put it, and a further digit is refused", async () => {
   const idOf = (text: string): bigint => read(wire.LeaseGrantRequestSchema, `{"ID":${text}}`).ID;
   const cases = [fc.bigInt({ min: 1n, max: 2n ** 63n - 1n }), fc.nat(18), fc.constantFrom("", "-"), fc.constantFrom("", '"')] as const;
-  fc.assert(
+  await fc.assert(
     fc.property(...cases, (id, draw, sign, quote) => {
       const digits = String(id);
       const point = 1 + (draw % digits.length);
@@ -87,14 +87,14 @@ test("a string without an end takes no longer than others", () => {
   throws(() => read(wire.RangeRequestSchema, `{"key":"${'\\"'.repeat(1_000_000)}`), SyntaxError);
 });
 
-test("property: base64 gives the same bytes with line ends, in either alphabet, with or without padding", () => {
+test("property: base64 gives the same bytes with line ends, in either alphabet, with or without padding", async () => {
   const forms = fc.tuple(
     fc.uint8Array(),
     fc.constantFrom("base64", "base64url"),
     fc.constantFrom("", "\n", "\r\n"),
     fc.integer({ min: 1, max: 9 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(forms, ([bytes, alphabet, end, width]) => {
       const key = Buffer.from(bytes)
         .toString(alphabet)

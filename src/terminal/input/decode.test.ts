@@ -21,7 +21,7 @@ test("property: encoding, line ends and the size of pieces change nothing", asyn
   const lines = fc.array(fc.string({ unit: "binary" }).map((line) => line.replace(/[\r\n\0]/g, "")));
   const saved = fc.tuple(lines, fc.constantFrom(...ENCODINGS), fc.constantFrom("\n", "\r\n", "\r"), fc.integer({ min: 1, max: 9 }));
   await fc.assert(
-    fc.asyncProperty(saved, async ([rest, encode, end, size]) => {
+    fc.property(saved, async ([rest, encode, end, size]) => {
       const all = ["GET", ...rest];
       const file = encode(all.join(end) + end);
       equal(decodeText(file, "f"), `${all.join("\n")}\n`);

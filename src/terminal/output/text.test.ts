@@ -9,8 +9,8 @@ import { bytesOf, harmless, hexOf, printable, printableBytes, quote, textOf, unq
 const characters = fc.string({ unit: "binary" }).map((text) => Buffer.from(text));
 const mixtures = fc.array(fc.oneof(fc.uint8Array(), characters)).map((parts) => Buffer.concat(parts));
 
-test("property: no byte is lost, and no control character is shown", () => {
-  fc.assert(
+test("property: no byte is lost, and no control character is shown", async () => {
+  await fc.assert(
     fc.property(mixtures, (bytes) => {
       const text = textOf(bytes);
       deepEqual(bytesOf(text), bytes);
@@ -20,16 +20,16 @@ test("property: no byte is lost, and no control character is shown", () => {
   );
 });
 
-test("property: bytes are printed as their text is, and in hex as by Node", () => {
+test("property: bytes are printed as their text is, and in hex as by Node", async () => {
   const ascii = fc.array(fc.constantFrom(0x1f, 0x20, 0x21, 0x7e, 0x7f), { maxLength: 4 }).map((codes) => Buffer.from(codes));
   const property = fc.property(fc.oneof(mixtures, ascii), (bytes) => {
     deepEqual(Buffer.from(printableBytes(bytes)), Buffer.from(printable(textOf(bytes))));
     equal(hexOf(bytes), bytes.toString("hex").replace(/../g, "\\x$&"));
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
 });
 
-test("property: a piece has the bytes of its parts, however it grows, and also when it is used again", () => {
+test("property: a piece has the bytes of its parts, however it grows, and also when it is used again", async () => {
   const repeated = fc.tuple(mixtures, fc.constantFrom(1, 10, 3000)).map(([bytes, times]) => Buffer.concat(Array(times).fill(bytes)));
   const piece = new Piece();
   const property = fc.property(fc.array(fc.tuple(repeated, fc.boolean()), { maxLength: 5 }), (parts) => {
@@ -41,7 +41,7 @@ test("property: a piece has the bytes of its parts, however it grows, and also w
       equal(one.take().equals(Buffer.concat(parts.flatMap(([bytes]) => [bytes, Buffer.from("\n")]))), true);
     }
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test("valid characters stay readable beside stray bytes", () => {

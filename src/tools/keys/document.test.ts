@@ -98,7 +98,7 @@ test("property: any bytes survive export and import, also beside a line that nee
   );
   const texts = parts.map((all) => textOf(Buffer.concat(all)));
   await fc.assert(
-    fc.asyncProperty(texts, texts, async (key, value) => {
+    fc.property(texts, texts, async (key, value) => {
       const line = documentLine(`.${key}`, value);
       deepEqual((await read(`{\n  ${line}\n}\n`)).values, { [`.${key}`]: value });
       deepEqual((await read(`${line}\n`)).values, { [`.${key}`]: value });
@@ -110,7 +110,7 @@ test("property: any bytes survive export and import, also beside a line that nee
 
 test("property: any text survives as other programs write it in YAML", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.string({ unit: fc.constantFrom(..."a1 \n\t:#-'\"{[|>&*!é") }), async (value) => {
+    fc.property(fc.string({ unit: fc.constantFrom(..."a1 \n\t:#-'\"{[|>&*!é") }), async (value) => {
       deepEqual((await read(stringify({ value }))).values, { value });
     }),
     { seed: 1, numRuns: 300 },

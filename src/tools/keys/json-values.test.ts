@@ -69,7 +69,7 @@ for (const [one, other, isSame] of COMPARED) {
 
 test("property: any value is stored as a json() view would store it, from JSON and from YAML", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.jsonValue(), async (given) => {
+    fc.property(fc.jsonValue(), async (given) => {
       const stored = JSON.stringify(given);
       const file = { value: JSON.parse(stored) };
       deepEqual(await read(JSON.stringify(file, null, 2)), { value: stored });

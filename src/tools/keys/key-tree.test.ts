@@ -17,7 +17,7 @@ function modelOf(values: ReadonlyMap<string, string>, path: string, name: string
   return `${printable(name)}${value === undefined ? "" : ` = ${printable(value)}`}\n${children.join("")}`;
 }
 
-test("property: each folder and key has one line, with its branches and its value", () => {
+test("property: each folder and key has one line, with its branches and its value", async () => {
   const text = fc.string({ unit: fc.constantFrom("/", "/", "a", "0", " ", "é", "\x1b", "\udcff"), maxLength: 5 });
   const entries = fc.uniqueArray(fc.tuple(text, text), { selector: ([key]) => key });
   const property = fc.property(fc.constantFrom("", "top/"), entries, (folder, given) => {
@@ -35,5 +35,5 @@ test("property: each folder and key has one line, with its branches and its valu
     const values = new Map(pairs.map(([key, value]) => [textOf(key), textOf(value)]));
     equal(piece.take().toString(), modelOf(values, folder, folder || ".", ""));
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });

@@ -5,10 +5,10 @@ import { fc } from "../../base/testing/fast-check.ts";
 import { contains, FIRST_KEY, prefixSpan } from "../../client/wire/keys.ts";
 import { partsOf } from "./readable.ts";
 
-test("each key that a right covers lies in exactly one part, and no other key in any", () => {
+test("each key that a right covers lies in exactly one part, and no other key in any", async () => {
   const key = fc.array(fc.constantFrom(0, 1, 97, 255), { minLength: 1, maxLength: 2 }).map((bytes) => Buffer.from(bytes));
   const right = fc.record({ key, rangeEnd: fc.oneof(key, fc.constantFrom(FIRST_KEY, Buffer.of())) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(key, fc.constant(Buffer.of())), fc.array(right), key, (prefix, rights, probe) => {
       const span = prefixSpan(prefix);
       const isCovered = rights.some((one) => (one.rangeEnd.length === 0 ? one.key.equals(probe) : contains(one, probe)));

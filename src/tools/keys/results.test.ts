@@ -19,7 +19,7 @@ function linesOf({ key, createRevision, modRevision, version, value, lease }: Ke
   return fieldLines(named, prefix);
 }
 
-test("property: a range and a deletion in a transaction", () => {
+test("property: a range and a deletion in a transaction", async () => {
   const property = fc.property(pairs, pairs, (kvs, prevKvs) => {
     const answer = encode(TxnResponse, { responses: [{ responseRange: { kvs, count: 1 } }, { responseDeleteRange: { prevKvs } }] });
     const whole = decode(TxnResponse, answer);
@@ -45,15 +45,15 @@ test("property: a range and a deletion in a transaction", () => {
     equal([...(result.fields?.() ?? [])].join("\n"), lines.join("\n"));
     deepEqual(result.protobuf?.(), encode(TxnResponse, whole));
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
-test("property: the JSON of events", () => {
+test("property: the JSON of events", async () => {
   const event = fc.record({ type: fc.nat(1), kv: pair, prevKv: pair }, { requiredKeys: [] });
   const property = fc.property(fc.array(event, { minLength: 1, maxLength: 3 }), (events) => {
     const response = decode(WatchResponse, encode(WatchResponse, { events }));
     const rest = { CompactRevision: 0, Canceled: false, Created: false, CancelReason: "" };
     equal(goJson(watchResult(response, {}).json?.()), goJson({ ...goMessage({ Events: response.events }), ...rest }));
   });
-  fc.assert(property);
+  await fc.assert(property);
 });

@@ -73,8 +73,8 @@ for (const [line, expected] of LINES) {
   });
 }
 
-test("property: any word survives quoting", () => {
-  fc.assert(
+test("property: any word survives quoting", async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: "binary" }), (word) => {
       assert.deepEqual(parseLine(`PUT ${quoteWord(word)}`), { words: ["PUT", word] });
     }),

@@ -5,44 +5,23 @@
  */
 import assert from "node:assert/strict";
 import { join, relative } from "node:path";
-import { test } from "node:test";
-import ts from "typescript";
+import { after, test } from "node:test";
+import { createFileSystemLayer } from "typescript/fs";
+import { API, formatDiagnostics } from "typescript/sync";
 import { root } from "./texts.ts";
 
-const parsed = new Map<string, ts.SourceFile | undefined>();
+const compiler = new API({ cwd: root });
+after(() => compiler.close());
 
-/** The compiler's errors for a lone file with the text `source` in the folder and under the rules of `layer`. */
+/** The compiler's errors for one more file with the text `source` in the folder and under the rules of `layer`. */
 function compileIn(layer: string, source: string): string {
   const folder = join(root, "src", layer);
   const probe = join(folder, "probe.ts");
-  const config = ts.getParsedCommandLineOfConfigFile(
-    join(folder, "tsconfig.json"),
-    {},
-    { ...ts.sys, onUnRecoverableConfigFileDiagnostic: ({ messageText }) => assert.fail(`${messageText}`) },
-  );
-  assert.ok(config !== undefined);
-  const { options, projectReferences } = config;
-  const host = ts.createCompilerHost(options);
-  const { fileExists, getSourceFile } = host;
-  host.fileExists = (path) => path === probe || fileExists(path);
-  host.getSourceFile = (path, version) => {
-    if (path === probe) {
-      return ts.createSourceFile(path, source, version);
-    }
-    if (!parsed.has(path)) {
-      parsed.set(path, getSourceFile(path, version));
-    }
-    return parsed.get(path);
-  };
-  // The sources of other layers in place of their declarations, which may not be made yet.
-  Object.assign(host, { useSourceOfProjectReferenceRedirect: () => true });
-  const program = ts.createProgram({ rootNames: [probe], options, projectReferences: projectReferences ?? [], host });
-  const told = [
-    ...program.getOptionsDiagnostics(),
-    ...program.getSyntacticDiagnostics(program.getSourceFile(probe)),
-    ...program.getSemanticDiagnostics(program.getSourceFile(probe)),
-  ];
-  return ts.formatDiagnostics(told, host);
+  const config = join(folder, "tsconfig.json");
+  using snapshot = compiler.createSnapshot({ openProjects: [config], fileSystem: createFileSystemLayer([[probe, source]]) });
+  const { program } = snapshot.getConfiguredProject(config) ?? assert.fail(`${layer} is no project`);
+  const errors = [...program.getProgramDiagnostics(), ...program.getSyntacticDiagnostics(probe), ...program.getSemanticDiagnostics(probe)];
+  return formatDiagnostics(errors, compiler);
 }
 
 test("a permitted import compiles", () => {

@@ -6,7 +6,8 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import ts from "typescript";
+import * as ts from "typescript/ast";
+import { parse } from "./syntax.ts";
 import { readTexts, root } from "./texts.ts";
 
 /** Layers below the I/O line; the simulator runs exactly this code. */
@@ -40,11 +41,7 @@ function sourcesOf(folder: string): Source[] {
     .filter((name) => /\.tsx?$/.test(name) && !name.endsWith(".d.ts"))
     .map((name) => {
       const path = join(folder, name);
-      const text = readFileSync(join(root, path), "utf8");
-      return {
-        path,
-        tree: ts.createSourceFile(path, text, ts.ScriptTarget.ES2023, true),
-      };
+      return { path, tree: parse({ path, text: readFileSync(join(root, path), "utf8") }) };
     });
 }
 
@@ -73,8 +70,8 @@ function isGlobalUse(node: ts.Identifier): boolean {
     (ts.isPropertyAccessExpression(parent) || ts.isQualifiedName(parent)) && (parent as ts.PropertyAccessExpression).name === node;
   const isNaming =
     ts.isPropertyAssignment(parent) ||
-    ts.isPropertySignature(parent) ||
-    ts.isMethodSignature(parent) ||
+    ts.isPropertySignatureDeclaration(parent) ||
+    ts.isMethodSignatureDeclaration(parent) ||
     ts.isMethodDeclaration(parent) ||
     ts.isBindingElement(parent);
   const convertsTime = node.text === "Date" && ts.isNewExpression(parent) && parent.arguments?.length === 1;

@@ -4,7 +4,8 @@
  */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import ts from "typescript";
+import * as ts from "typescript/ast";
+import { parse } from "./syntax.ts";
 import { readTexts, type Text } from "./texts.ts";
 
 /** Each word of our own, and what to write instead. */
@@ -41,9 +42,9 @@ function messagesOf({ path, text }: Text): Text[] {
     if (ts.isStringLiteral(node) || ts.isTemplateLiteralToken(node) || ts.isJsxText(node)) {
       found.push({ path, text: node.text });
     }
-    ts.forEachChild(node, visit);
+    node.forEachChild(visit);
   };
-  visit(ts.createSourceFile(path, text, ts.ScriptTarget.Latest));
+  visit(parse({ path, text }));
   return found.filter((literal) => literal.text.includes(" ") && !ON_DISK.test(literal.text));
 }
 

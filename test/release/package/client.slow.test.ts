@@ -11,7 +11,7 @@ import { withCluster } from "../../support/cluster.ts";
 import { ROOT } from "../../support/processes.ts";
 import { NO_REGISTRY, npmOnline, pack, run } from "./npm.ts";
 
-const COMPILERS = ["5.6.2", "7.1.2"];
+const COMPILERS = ["5.6.2", "6.0.3"];
 const { SYNOD_OTHER_NODE } = process.env;
 
 /** Without Node's types, and with the package's own declarations checked. */

@@ -18,7 +18,7 @@ import { useInstalled, whileUp } from "./installed.ts";
 import { fillIn, installCommands, makeProject, userEnvironment, VERSION } from "./instructions.ts";
 import { NO_REGISTRY, npmOnline, run, runOnline } from "./npm.ts";
 
-const PNPM = ["exec", "--yes", "--prefer-offline", "pnpm@12.31.0", "--"];
+const PNPM = ["exec", "--yes", "--prefer-offline", "pnpm@12.32.0", "--"];
 /** Every file that the package may hold. */
 const SHIPPED =
   /^(LICENSE|\w+\.md|package\.json|bin\/.+|deploy\/.+|proto\/.+|docs\/.+|bench\/results\/.+|sim\/mutants\/\w+\.md|dist\/(synod|console)\/[\w.-]+(?<!\.map))$/;

@@ -30,7 +30,7 @@ test("property: any value survives txn, the gateway, export and import, and any 
     fc.uint8Array({ maxLength: 3 }),
     fc.oneof(fc.constantFrom(..."'\"\\# \t\r\n-{}:\ufeff"), fc.string({ unit: "binary" })).map((text) => Buffer.from(text)),
   );
-  const values = fc.sample(fc.array(part), { seed: 1, numRuns: 100 }).map((parts) => Buffer.concat(parts));
+  const values = (await fc.sample(fc.array(part), { seed: 1, numRuns: 100 })).map((parts) => Buffer.concat(parts));
   const script = (line: (key: number, text: string) => string): string =>
     values.map((value, at) => `${line(100 + at, textOf(value))}\n`).join("");
   const asText = (text: string): string => text.replace(/[\0\udc80-\udcff]/gu, "?");

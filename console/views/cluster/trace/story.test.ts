@@ -26,8 +26,8 @@ const timings = fc
     };
   });
 
-test("clocks: the true offset is within the stated error, whatever clocks show and messages take", () => {
-  fc.assert(
+test("clocks: the true offset is within the stated error, whatever clocks show and messages take", async () => {
+  await fc.assert(
     fc.property(timings, (timing) => {
       const [reference, ...others] = recordedWrite(timing);
       for (const [server, { us, errorUs }] of offsetsFrom(reference, others)) {
@@ -37,8 +37,8 @@ test("clocks: the true offset is within the stated error, whatever clocks show a
   );
 });
 
-test("no arrow runs backwards, and every message to a voter is drawn", () => {
-  fc.assert(
+test("no arrow runs backwards, and every message to a voter is drawn", async () => {
+  await fc.assert(
     fc.property(timings, (timing) => {
       const [reference, ...others] = recordedWrite(timing);
       const { arrows } = present(writeStory(reference, others), "it was answered");

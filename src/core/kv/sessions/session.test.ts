@@ -85,9 +85,9 @@ test("both copies of a request in one batch apply once, and in another order of 
   ]);
 });
 
-test("in any order of requests and acknowledgements, each is executed once, and a snapshot has the same replies", () => {
+test("in any order of requests and acknowledgements, each is executed once, and a snapshot has the same replies", async () => {
   const step = fc.record({ ahead: fc.nat(12), acknowledged: fc.constantFrom(0, 0, 0, 1, 3, 20) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: "max" }), (steps) => {
       const store = Store.empty();
       const session = register(store);

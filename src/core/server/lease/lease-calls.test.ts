@@ -9,9 +9,9 @@ import { LeaseCalls } from "./lease-calls.ts";
 const FIRST = 2 ** 47;
 const ALL = [...Array(12).keys()];
 
-test("each call ends once, with its own answer, and only open ones are asked again", () => {
+test("each call ends once, with its own answer, and only open ones are asked again", async () => {
   const answers = fc.array(fc.array(fc.integer({ min: -2, max: ALL.length + 2 }), { maxLength: 5 }));
-  fc.assert(
+  await fc.assert(
     fc.property(answers, fc.subarray(ALL), (groups, expired) => {
       const asked: number[][] = [];
       const ends: unknown[][] = ALL.map(() => []);

@@ -143,8 +143,8 @@ test("the length is bounded", () => {
   assert.throws(() => parseTextFormat(" ".repeat(TEXT_LENGTH_MAX + 1)), /longer than 65536 characters/);
 });
 
-test("property: any text survives quoting", () => {
-  fc.assert(
+test("property: any text survives quoting", async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: "binary" }), (text) => {
       const [field] = parseTextFormat(`a: ${quoteText(text)}`);
       const value = field?.values[0];
@@ -153,7 +153,7 @@ test("property: any text survives quoting", () => {
   );
 });
 
-test("property: arbitrary input is parsed or refused with a place inside it, never otherwise", () => {
+test("property: arbitrary input is parsed or refused with a place inside it, never otherwise", async () => {
   const piece = fc.constantFrom(
     "a",
     ":",
@@ -179,7 +179,7 @@ test("property: arbitrary input is parsed or refused with a place inside it, nev
     "\ud800",
     "ä",
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 40 }), (pieces) => {
       const text = pieces.join("");
       try {

@@ -226,7 +226,7 @@ async function check<T>(name: string, db: Store<string>, inputs: Inputs<T>, prop
   let runs = 0;
   const run = async (input: T): Promise<void> => void outcomes.push(await property(db.namespace(`${name}/${runs++}/`), input));
   const examples = inputs.examples.map((input): [T] => [input]);
-  await fc.assert(fc.asyncProperty(inputs.random, run), { seed: SEED + name.length, numRuns: RUNS, examples, includeErrorInReport: true });
+  await fc.assert(fc.property(inputs.random, run), { seed: SEED + name.length, numRuns: RUNS, examples });
   deepEqual(new Set(outcomes), new Set([true, false]), `${name} must both write and refuse`);
 }
 /** The examples have one input of each outcome, so that no seed is without it. */
