@@ -102,7 +102,7 @@ export const LOG_CODES = {
   "state-dropped": "This server serves nobody while it loads a peer's snapshot.",
   "stop-ends-quorum": "This stop may leave no quorum. If the others wait, start this server.",
   "storage-failure": "The disk failed or holds damage. If the server only lost its lock, never reset it.",
-  systemd: "Readiness may not reach systemd. Install perl, or set `NotifyAccess=all`.",
+  systemd: "Readiness did not reach systemd. The unit must allow `AF_UNIX`.",
   "too-old": "A peer's release is too old. Upgrade it.",
   "unexpected-error": "A bug. Restart the server, and report the log.",
   "unlisted-peer": "A server calls that `replica` does not list.",

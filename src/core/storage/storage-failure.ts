@@ -69,7 +69,7 @@ const REMEDIES_OF_PLACE: Readonly<Record<string, string>> = {
   EROFS:
     "Choose a data_dir that can be written. If this one used to be writable, see the system's log: a file system with errors is made read-only. " +
     "If no other server has its data, `synod recover --salvage` reads them from there.",
-  ENOLCK: "Install flock (util-linux) and mount the volume with locks, or choose a data_dir on another file system.",
+  ENOLCK: "Mount the volume with locks, or choose a data_dir on another file system.",
   ENAMETOOLONG: "Choose a data_dir with a shorter path.",
   ELOOP: "Choose a data_dir whose path has no symbolic link loop.",
 };

@@ -1,19 +1,18 @@
-/**
- * An exclusive lock on a file, which a network file system passes on to its server. Node has no call for it. macOS locks a file as it opens
- * it. Elsewhere the program `flock` locks a descriptor of ours: the lock belongs to the open file, and so outlasts that program. No other
- * child inherits it, because Node opens every file with O_CLOEXEC.
- */
+/** An exclusive lock on a file, which a network file system passes on to its server. No child inherits it: Node opens files with O_CLOEXEC. */
 import { constants } from "node:fs";
 import { type FileHandle, open, readdir, stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
 import { codeOf, messageOf } from "../../base/errors.ts";
+import { flock } from "./libc.ts";
 
 /** NFS locks a file exclusively only if it is open for writing. */
 const FLAGS = constants.O_RDWR | constants.O_CREAT | constants.O_NOFOLLOW;
 const READ_ONLY = constants.O_RDONLY | constants.O_NOFOLLOW;
 const MODE = 0o600;
-/** Of macOS; Node does not name it. */
-const O_EXLOCK = 0x20;
+/** How `flock` fails where files cannot be locked at all: on such a file system, or under a filter of system calls. */
+const NO_LOCKS: readonly unknown[] = ["ENOLCK", "ENOSYS", "ENOTSUP", "EINVAL", "EBADF", "EPERM"];
+/** How it fails if another process has the lock. The second is of SMB. */
+const TAKEN: readonly unknown[] = ["EAGAIN", "EACCES"];
 
 /** The files whose lock was taken at the last attempt. Locks work there, so a failure now does not mean that the holder has gone. */
 const taken = new Set<string>();
@@ -54,44 +53,19 @@ export async function isLocked(path: string): Promise<boolean> {
   return lock === null;
 }
 
-function tryLock(path: string, flags: number): Promise<FileLock | null> {
-  return process.platform === "darwin" ? openLocked(path, flags) : openAndLock(path, flags);
-}
-
-async function openLocked(path: string, flags: number): Promise<FileLock | null> {
-  try {
-    return { file: await open(path, flags | O_EXLOCK | constants.O_NONBLOCK, MODE), lack: null };
-  } catch (error) {
-    return codeOf(error) === "EAGAIN" ? null : { file: await open(path, flags, MODE), lack: messageOf(error) };
-  }
-}
-
-async function openAndLock(path: string, flags: number): Promise<FileLock | null> {
+async function tryLock(path: string, flags: number): Promise<FileLock | null> {
   const file = await open(path, flags, MODE);
-  const { status, complaint } = await runFlock(file.fd, flags === READ_ONLY).catch((error: unknown) => ({
-    status: -1,
-    complaint: codeOf(error) === "ENOENT" ? "the program flock is not installed" : `flock cannot be run: ${messageOf(error)}`,
-  }));
-  // util-linux and BusyBox both report a taken lock by a silent 1. A program that was killed has not shown that the lock is free.
-  if (status === null || (status === 1 && complaint === "")) {
+  try {
+    flock(file.fd, flags === READ_ONLY ? "shared" : "exclusive");
+    return { file, lack: null };
+  } catch (error) {
+    if (NO_LOCKS.includes(codeOf(error))) {
+      return { file, lack: messageOf(error) };
+    }
     await file.close();
-    return null;
+    if (TAKEN.includes(codeOf(error))) {
+      return null;
+    }
+    throw error;
   }
-  return { file, lack: status === 0 ? null : complaint || `flock ended with ${status}` };
-}
-
-function runFlock(descriptor: number, isShared: boolean): Promise<{ readonly status: number | null; readonly complaint: string }> {
-  return new Promise((resolve, reject) => {
-    const { spawn } = process.getBuiltinModule("node:child_process");
-    // Other variables could make the loader or the locale complain, and a taken lock would pass for a missing one.
-    const child = spawn("flock", [isShared ? "-sn" : "-n", "3"], {
-      stdio: ["ignore", "ignore", "pipe", descriptor],
-      env: { PATH: process.env["PATH"] },
-    });
-    let complaint = "";
-    child.stderr?.on("data", (text) => {
-      complaint += text;
-    });
-    child.on("error", reject).on("close", (status) => resolve({ status, complaint: complaint.trim() }));
-  });
 }

@@ -70,25 +70,34 @@ test("a child process does not inherit the lock", { skip }, async (t) => {
   await lock.release();
 });
 
+/** Has the kernel refuse each `flock`, by asking it for no operation. */
+function breakFlock(t: TestContext) {
+  const { prototype } = process.getBuiltinModule("node:ffi").DynamicLibrary;
+  const { getFunction } = prototype;
+  return t.mock.method(prototype, "getFunction", function (this: unknown, name: string, signature: object) {
+    const call = Reflect.apply(getFunction, this, [name, signature]);
+    return name === "flock" ? (descriptor: number) => call(descriptor, 0) : call;
+  });
+}
+
 test("where files cannot be locked, the lock says why, and the socket keeps others out", { skip }, async (t) => {
-  const [directory, programs, { PATH }] = [place(t), place(t), process.env];
-  writeFileSync(join(programs, "flock"), "#!/bin/sh\necho 'flock: No locks available' >&2\nexit 1\n", { mode: 0o700 });
-  process.env["PATH"] = programs;
-  t.after(() => Object.assign(process.env, { PATH }));
+  const directory = place(t);
+  breakFlock(t);
   const lock = await lockDirectory(directory);
-  assert.equal(lock.lack, "flock: No locks available");
+  assert.equal(lock.lack, "EINVAL: invalid argument, flock");
   await assert.rejects(lockDirectory(directory), { code: "ELOCKED", message: /this very process/ });
   await lock.release();
   assert.deepEqual(readdirSync(directory), []);
 });
 
 test("a lock that was seen taken does not count as free when flock fails", { skip }, async (t) => {
-  const [directory, programs, { PATH }] = [place(t), place(t), process.env];
+  const directory = place(t);
   const lock = await lockDirectory(directory);
   removeSockets(directory);
   await assert.rejects(lockDirectory(directory), { code: "ELOCKED" });
-  process.env["PATH"] = programs;
-  await assert.rejects(lockDirectory(directory), { code: "ELOCKED" }).finally(() => Object.assign(process.env, { PATH }));
+  const broken = breakFlock(t);
+  await assert.rejects(lockDirectory(directory), { code: "ELOCKED" });
+  broken.mock.restore();
   await lock.release();
   await (await lockDirectory(directory)).release();
 });

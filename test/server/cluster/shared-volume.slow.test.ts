@@ -12,7 +12,7 @@ import { Service } from "../../client/etcd/start/service.ts";
 import { etcdFlags } from "../../support/etcd.ts";
 import { askHttp } from "../../support/http-ask.ts";
 import { networkTest } from "../../support/own-network.ts";
-import { ending, freePorts, SYNOD_SCRIPT, synod } from "../../support/processes.ts";
+import { ending, freePorts, ROOT, SYNOD_SCRIPT, synod } from "../../support/processes.ts";
 import { type Build, buildOf } from "../../support/release.ts";
 import { until, within } from "../../support/wait.ts";
 
@@ -48,10 +48,12 @@ class Volume {
   }
 
   /** All servers are the same member, and each listens on ports of its own. */
-  async start(machine: string, { program = SYNOD_SCRIPT, env = {} } = {}): Promise<Server> {
+  async start(machine: string, { program = SYNOD_SCRIPT, env = {}, under = [] as string[] } = {}): Promise<Server> {
     const [address = "", peerAddress = ""] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
     const member = { index: 0, dataDir: join(this.folder, machine), clientAddress: address, peerAddress, advertised: ["127.0.0.1:2380"] };
-    const server = Object.assign(new Service([process.execPath, program, "server", ...etcdFlags(member, [])], { env }), { address });
+    const server = Object.assign(new Service([...under, process.execPath, program, "server", ...etcdFlags(member, [])], { env }), {
+      address,
+    });
     this.processes.push(server);
     return server;
   }
@@ -245,10 +247,10 @@ await volumeTest("writes of the old machine that arrive after the takeover do no
   await volume.verify();
 });
 
-await volumeTest("a successor without the program flock warns and starts, and the old server ends", async (volume) => {
+await volumeTest("a successor that may not lock files warns and starts, and the old server ends", async (volume) => {
   const { old } = await busyServer(volume);
-  const next = await volume.start("b", { env: { PATH: volume.folder } });
-  await next.prints(/has no file lock \(the program flock is not installed\)/);
+  const next = await volume.start("b", { under: ["python3", join(ROOT, "test/client/etcd/start/harden.py"), "SystemCallFilter=~flock"] });
+  await next.prints(/has no file lock \(EPERM: operation not permitted, flock\)/);
   await volume.write(next);
   await assertLost(old);
   await next.stop();

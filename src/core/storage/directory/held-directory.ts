@@ -104,7 +104,7 @@ export async function isDeleted({ fileSystem, directory, clock }: Omit<Holder, "
 
 /** For the operator, if the lock does not reach other machines. */
 export function lockWarnings({ lack }: DirectoryLock, directory: string): readonly string[] {
-  const remedy = "If the volume is shared, install flock (util-linux) and mount it with locks.";
+  const remedy = "If the volume is shared, mount it with locks.";
   return lack == null
     ? []
     : [`${directory} has no file lock (${lack}), so a server on another machine would not wait for this one. ${remedy}`];

@@ -16,7 +16,7 @@ const OF_ETCD = [...ETCD_FLAGS.flatMap(spellingsOf).map(etcdVariableOf), ...OF_P
 const WITHOUT_EFFECT = ETCD_FLAGS.filter(({ rule }) => rule.kind === "ignored")
   .flatMap(spellingsOf)
   .map(etcdVariableOf);
-const OF_COMMANDS = /^SYNOD_(ENDPOINTS|(COMMAND|DIAL)_TIMEOUT|HISTORY|NOTIFY_FD|S3_\w+|UP)$/;
+const OF_COMMANDS = /^SYNOD_(ENDPOINTS|(COMMAND|DIAL)_TIMEOUT|HISTORY|S3_\w+|UP)$/;
 /** They resemble settings, but belong to a script that numbers its servers. */
 const NUMBERED = /_\d+$/;
 

@@ -17,6 +17,7 @@ RULES = {
         ("mprotect", errno.EPERM, (2, MASKED_EQUAL, mmap.PROT_EXEC, mmap.PROT_EXEC)),
         ("pkey_mprotect", errno.EPERM, (2, MASKED_EQUAL, mmap.PROT_EXEC, mmap.PROT_EXEC)),
     ],
+    "SystemCallFilter=~flock": [("flock", errno.EPERM, (1, MASKED_EQUAL, 0, 0))],
     # With AF_INET and AF_INET6. These are the other families that a server could ask for.
     "RestrictAddressFamilies": [("socket", errno.EAFNOSUPPORT, (0, EQUAL, family, 0)) for family in (socket.AF_UNIX, socket.AF_NETLINK)],
 }
