@@ -5,10 +5,18 @@
 import { appendFileSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
 import { build, transform } from "esbuild";
+import { nodeCheckOf } from "./least-node.js";
 
 const root = join(import.meta.dirname, "..");
 /** For every bundle and every file that is built. */
 export const COMMON = { absWorkingDir: root, format: "esm", platform: "node", target: "node26", logLevel: "warning" };
+const COMMON_JS = { ...COMMON, format: "cjs", outExtension: { ".js": ".cjs" }, bundle: true, metafile: true };
+/** For the file that runs first. An older Node must be able to parse it, to be told that it is too old. */
+export const STARTER = {
+  ...COMMON_JS,
+  target: "es2020",
+  define: { "import.meta.dirname": "__dirname", "import.meta.filename": "__filename" },
+};
 const FOR_BROWSERS = {
   ...COMMON,
   platform: "browser",
@@ -23,8 +31,10 @@ const FOR_BROWSERS = {
 export const CLIENT = "src/client/index.ts";
 /** The sources of `synod` and `synod/client`, by the name of their file in dist/synod. */
 export const MODULES = { index: "src/main/embedded/index.ts", client: CLIENT };
-const LOADER = "src/tools/programs/loader.ts";
-const LIBRARIES = "src/tools/archive/bucket/libraries.ts";
+/** Libraries that are loaded on use, by the name of their bundle. Each source only re-exports them. */
+const LIBRARIES = { "s3-libraries": "src/tools/archive/bucket/libraries.ts", "ws-library": "src/main/http/ws-library.ts" };
+/** The programs of threads and processes: see src/main/adapters/own-files.ts. */
+const OWN_PROGRAMS = ["bcrypt-worker", "sha256-worker", "lookup-process"];
 export const CLIENT_DIST = "packages/client/dist";
 
 /**
@@ -70,43 +80,54 @@ const LIBRARIES_APART = {
   name: "libraries-apart",
   setup(plugin) {
     plugin.onResolve({ filter: /^\.\/libraries\.ts$/ }, ({ resolveDir }) =>
-      resolveDir === join(root, dirname(LIBRARIES)) ? { path: "./s3-libraries.cjs", external: true } : undefined,
+      resolveDir === join(root, dirname(LIBRARIES["s3-libraries"])) ? { path: "./s3-libraries.cjs", external: true } : undefined,
     );
   },
 };
 
 /** Makes dist/synod: the program behind `bin/synod`, and the two modules. */
 export async function buildCommand() {
-  const apart = {
-    libraries: { "s3-libraries": LIBRARIES },
-    threads: ["src/main/adapters/bcrypt-worker.ts", "src/main/adapters/sha256-worker.ts"],
-  };
-  await buildPackage("dist/synod", "src/tools/programs/synod.ts", MODULES, { ...apart, plugins: [LIBRARIES_APART, FEW_FILES_AT_START] });
+  const apart = { ...LIBRARIES, ...Object.fromEntries(OWN_PROGRAMS.map((name) => [name, `src/main/adapters/${name}.ts`])) };
+  const entries = { starter: "src/tools/launcher/launcher.ts", program: "src/tools/programs/synod.ts", modules: MODULES, apart };
+  await buildPackage("dist/synod", entries, [LIBRARIES_APART, FEW_FILES_AT_START]);
 }
 
 /** Makes packages/client/dist: the program behind `synodctl`, and the library. */
 export async function buildClient() {
-  await buildPackage(CLIENT_DIST, "src/tools/programs/synodctl.ts", { index: CLIENT });
+  const entries = { starter: "src/tools/launcher/loader.ts", program: "src/tools/programs/synodctl.ts", modules: { index: CLIENT } };
+  await buildPackage(CLIENT_DIST, entries);
   cpSync(join(root, "LICENSE"), join(root, CLIENT_DIST, "LICENSE"));
 }
 
 /**
- * The program is CommonJS, because Node 20 can cache the compiled code of nothing else. So are the modules, because Jest loads nothing else.
- * The two share no file: that would split the code of `synod get` into more files.
+ * The program is CommonJS, because the loader can cache the compiled code of nothing else. So are the modules, because Jest loads nothing
+ * else. The two share no file: that would split the code of `synod get` into more files.
  */
-async function buildPackage(outdir, program, modules, { libraries = {}, threads = [], plugins = [] } = {}) {
-  const commonJs = { ...COMMON, outdir, outExtension: { ".js": ".cjs" }, format: "cjs", metafile: true };
+async function buildPackage(outdir, { starter, program, modules, apart = {} }, plugins = []) {
+  const manifest = join(root, outdir === CLIENT_DIST ? "packages/client" : ".", "package.json");
+  const checkNode = (onComplaint) => `"use strict";${nodeCheckOf(manifest, onComplaint)}`;
+  const refuse = 'console.error("Error: " + complaint); process.exit(1);';
   rmSync(join(root, outdir), { recursive: true, force: true, maxRetries: 3 }); // a running command may write its cache there
   const inputs = await Promise.all([
     bundle({ entryPoints: modules, outdir, entryNames: "module-[name]", chunkNames: "module-[name]-[hash]" }),
     bundle({ entryPoints: { main: program }, outdir }, plugins),
-    build({ ...COMMON, entryPoints: threads, outdir, bundle: true, metafile: true }),
-    build({ ...commonJs, entryPoints: { loader: LOADER } }),
-    // The loader has no `import()`.
-    build({ ...commonJs, entryPoints: libraries, bundle: true, supported: { "dynamic-import": false }, mainFields: ["module", "main"] }),
+    build({ ...STARTER, entryPoints: [starter], outdir, banner: { js: checkNode(refuse) } }),
+    build({
+      ...COMMON_JS,
+      entryPoints: apart,
+      outdir,
+      supported: { "dynamic-import": false }, // the loader has no `import()`
+      mainFields: ["module", "main"],
+      define: { "process.env.WS_NO_BUFFER_UTIL": "true", "process.env.WS_NO_UTF_8_VALIDATE": "true" }, // optional addons
+    }),
   ]);
   for (const name of Object.keys(modules)) {
-    writeEntries(outdir, name, inputs[0].metafile.outputs[`${outdir}/module-${name}.cjs`].exports);
+    writeEntries(
+      outdir,
+      name,
+      inputs[0].metafile.outputs[`${outdir}/module-${name}.cjs`].exports,
+      checkNode("throw new Error(complaint);"),
+    );
   }
   writeFileSync(
     join(root, outdir, "LICENSES.txt"),
@@ -118,9 +139,12 @@ async function buildPackage(outdir, program, modules, { libraries = {}, threads 
  * Writes a module's files for `require` and for `import`. Both lead to the same code, so a program has each class once. The first is not
  * that code itself, because `import` scans a CommonJS file for its exports, which takes longer than loading it.
  */
-function writeEntries(outdir, name, exports) {
+function writeEntries(outdir, name, exports, preamble) {
   const names = `{ ${exports.join(", ")} }`;
-  writeFileSync(join(root, outdir, `${name}.cjs`), `const ${names} = require("./module-${name}.cjs");\nmodule.exports = ${names};\n`);
+  writeFileSync(
+    join(root, outdir, `${name}.cjs`),
+    `${preamble}\nconst ${names} = require("./module-${name}.cjs");\nmodule.exports = ${names};\n`,
+  );
   writeFileSync(join(root, outdir, `${name}.js`), `export ${names} from "./${name}.cjs";\n`);
 }
 
@@ -168,7 +192,9 @@ function toCommonJs(code) {
     .replace(/^import (".+");$/gm, "require($1);")
     .replace(/^export (\{[^}]*\});$/m, (_, names) => `module.exports = ${names.replace(/(\S+) as (\w+)/g, "$2: $1")};`)
     .replace(/\bimport\(("[^"]+\.cjs")\)/g, "Promise.resolve().then(() => require($1))")
-    .replaceAll("import.meta.url", 'require("node:url").pathToFileURL(__filename).href')
+    .replace(/\bcreateRequire\d*\(import\.meta\.url\)\("(.+)\.ts"\)/g, 'require("$1.cjs")') // one of LIBRARIES
+    .replaceAll("import.meta.dirname", 'require("node:path").dirname(__filename)')
+    .replaceAll("import.meta.filename", "__filename")
     .replace(/[^\0-\x7f]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`); // V8 keeps ASCII in half the memory
   return `"use strict";${converted}`;
 }
@@ -176,7 +202,7 @@ function toCommonJs(code) {
 /**
  * esbuild declares a bundle's constants with `var`, which V8 must load and check at each use. With `const` it folds them into the code.
  * That saves 6 % of the instructions for 15,000 puts and as many gets: 10.1 in place of 10.7 billion, by cachegrind, for a server in memory
- * and its client in one process of Node 20.
+ * and its client in one process.
  */
 function restoreConstants(code) {
   return code.replace(/^var (?=[A-Z][A-Z\d_]* = )/gm, "const ");

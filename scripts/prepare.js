@@ -5,15 +5,16 @@
  *   --package  builds the contents of the package synod; npm runs this when it packs, or installs from git.
  *              Git needs the script `prepare`, but npm warns of it in a tarball, so `prepack` takes it out and `postpack` puts it back
  *   --client   builds the contents of the package synod-client
+ *   --executable  also builds dist/executable/synod, the one file that needs no Node
  *   --sim      builds only the simulator, for `synod sim`
  */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, realpathSync, statSync, unlinkSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { complaintOfNode, leastNodeOf } from "./least-node.js";
 
-const root = join(dirname(fileURLToPath(import.meta.url)), "..");
-const NODE_MIN = 26;
+const root = fileURLToPath(new URL("..", import.meta.url)); // an older Node gets this far, and may lack `import.meta.dirname`
 
 function fail(message) {
   console.error(`Error: ${message}`);
@@ -56,13 +57,14 @@ function isOlder(path, than) {
   return !existsSync(path) || statSync(path).mtimeMs < statSync(than).mtimeMs;
 }
 
-if (Number.parseInt(process.versions.node, 10) < NODE_MIN) {
-  fail(`Synod needs Node.js ${NODE_MIN} or newer, but this is ${process.versions.node}.`);
+const [mode] = process.argv.slice(2);
+const complaint = complaintOfNode(leastNodeOf(join(root, mode === "--client" ? "packages/client" : ".", "package.json")));
+if (complaint) {
+  fail(complaint);
 }
 if (process.platform === "win32" && /^pre(start|test)/.test(process.env.npm_lifecycle_event ?? "")) {
   fail("Synod's servers run on Linux and macOS, not on Windows.\ntry: the same command in WSL, which `wsl --install` sets up");
 }
-const [mode] = process.argv.slice(2);
 // Whatever packs has installed the dependencies in its own way, if at all.
 const isPacking = mode === "--package" || mode === "--client";
 const modules = join(root, "node_modules");
@@ -83,6 +85,9 @@ if (mode === "--client") {
 if (mode === "--package") {
   await (await import("./declare.js")).declareModules();
   undoLinkToClone();
+}
+if (mode === "--executable") {
+  await (await import("./executable/build.js")).buildExecutable().catch((error) => fail(error.message));
 }
 if (mode === "--all") {
   await Promise.all([build.buildClient(), build.buildSimulator()]);

@@ -1,26 +1,28 @@
-/** The package that this program belongs to, a checkout or an installation: its folder and its version. */
+/** The package that this program belongs to, a checkout, an installation or the executable: its folder and its version. */
 import { existsSync, readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
+import { dirname, join } from "node:path";
+import { heldFile, IS_EXECUTABLE } from "./adapters/own-files.ts";
 
 /** The nearest folder above this file with a package.json, ending in a slash. It is searched for, because bundling moves this file. */
-export const PACKAGE_ROOT = findRoot(new URL("./", import.meta.url));
+export const PACKAGE_ROOT = join(IS_EXECUTABLE ? process.execPath : findRoot(import.meta.dirname), "/");
 
-/** The file by which `node` starts the command. */
-export const LAUNCHER = `${PACKAGE_ROOT}bin/synod.cjs`;
+/** The script by which a process of this program starts the command: see `argvOf`. */
+export const LAUNCHER = IS_EXECUTABLE ? "synod" : `${PACKAGE_ROOT}bin/synod.cjs`;
 
 /** The files of the web page that servers show. */
 export const WEB_FOLDER = `${PACKAGE_ROOT}dist/console`;
 
 /** Such as `0.1.0`. */
 export function readVersion(): string {
-  const { version } = JSON.parse(readFileSync(`${PACKAGE_ROOT}package.json`, "utf8")) as { readonly version: string };
+  const path = `${PACKAGE_ROOT}package.json`;
+  const { version } = JSON.parse(String(heldFile(path) ?? readFileSync(path))) as { readonly version: string };
   return version;
 }
 
-function findRoot(folder: URL): string {
+function findRoot(folder: string): string {
   let at = folder;
-  while (!existsSync(new URL("package.json", at)) && new URL("../", at).href !== at.href) {
-    at = new URL("../", at);
+  while (!existsSync(join(at, "package.json")) && dirname(at) !== at) {
+    at = dirname(at);
   }
-  return fileURLToPath(at);
+  return at;
 }

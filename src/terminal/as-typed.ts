@@ -17,8 +17,8 @@ export type Start = {
 /** The command that runs this program again from the same folder. */
 export function commandName({ script, workingDir, path }: Start, program = "synod"): string {
   const folder = dirname(script);
-  if (basename(script) !== program) {
-    return program; // started by a program, such as a test
+  if (basename(script) !== program || script === program) {
+    return program; // started by a program, such as a test, or the executable was found on the PATH
   }
   // pnpm starts the script in its store, from a shell script in .bin or, if it is installed for everybody, on the PATH.
   if (folder.includes(`${sep}pnpm${sep}global${sep}`)) {

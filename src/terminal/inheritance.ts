@@ -1,8 +1,9 @@
 /** What a shell gave us and Node would keep from a child: further open files, and bytes that are not UTF-8. Only Linux still shows them. */
+import { givenDescriptors } from "./descriptors.ts";
 import type { Environment } from "./flags.ts";
 import { bytesOf, strayAt, textOf } from "./output/text.ts";
 
-const { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync } = process.getBuiltinModule("node:fs");
+const { existsSync, readFileSync } = process.getBuiltinModule("node:fs");
 
 const SELF = "/proc/self";
 /** A shell's redirections end at 9. Node fills the free numbers below that as it starts, so none of them is a file or socket of ours. */
@@ -10,22 +11,13 @@ const FURTHER_DESCRIPTORS = [3, 4, 5, 6, 7, 8, 9];
 
 /** The option `stdio` of `spawn`. */
 export function inheritedStdio(): Array<number | "inherit" | "ignore"> {
-  const open = (existsSync(SELF) ? readdirSync(`${SELF}/fd`) : []).flatMap(describe);
-  const isGiven = (descriptor: number): boolean => {
-    const own = open.find((one) => one.descriptor === descriptor);
-    // Node's are for events, or pipes of which it has both ends.
-    const isLoop = own?.target.startsWith("pipe:") && open.some(({ target, mode }) => target === own.target && mode !== own.mode);
-    return own !== undefined && !own.target.startsWith("anon_inode:") && !isLoop;
-  };
-  return ["inherit", "inherit", "inherit", ...FURTHER_DESCRIPTORS.map((descriptor) => (isGiven(descriptor) ? descriptor : "ignore"))];
-}
-
-function describe(name: string): ReadonlyArray<{ readonly descriptor: number; readonly target: string; readonly mode: number }> {
-  try {
-    return [{ descriptor: Number(name), target: readlinkSync(`${SELF}/fd/${name}`), mode: lstatSync(`${SELF}/fd/${name}`).mode }];
-  } catch {
-    return []; // the listing's own
-  }
+  const given = givenDescriptors() ?? [];
+  return [
+    "inherit",
+    "inherit",
+    "inherit",
+    ...FURTHER_DESCRIPTORS.map((descriptor) => (given.includes(descriptor) ? descriptor : "ignore")),
+  ];
 }
 
 /** The arguments or variables that this process was started with, as `textOf` gives them. */

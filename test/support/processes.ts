@@ -13,12 +13,16 @@ import { commandTimeouts } from "./timeouts.ts";
 
 /** The checkout. */
 export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
+/** With `SYNOD_EXECUTABLE`, the tests run that file, and the link `synodctl` beside it, in place of the npm packages. */
+const EXECUTABLE = process.env["SYNOD_EXECUTABLE"] || undefined;
 /** The command as users run it. It gives Node a larger heap than `SYNOD_SCRIPT` alone has. */
-export const SYNOD = join(ROOT, "bin", "synod");
+export const SYNOD = EXECUTABLE ?? join(ROOT, "bin", "synod");
 /** The file that `SYNOD` has `node` run. */
 export const SYNOD_SCRIPT = scriptOf(ROOT);
+/** The words that start the command. */
+const START = EXECUTABLE ? [EXECUTABLE] : [process.execPath, SYNOD_SCRIPT];
 /** The command line of the client's package. */
-export const SYNODCTL = join(ROOT, "packages", "client", "bin", "synodctl");
+export const SYNODCTL = join(EXECUTABLE ? dirname(EXECUTABLE) : join(ROOT, "packages", "client", "bin"), "synodctl");
 /** Below the range from which the system takes the ports of outgoing connections: a server that is down finds its port free again. */
 const PORT_FIRST = 11_000;
 const PORT_BLOCK = 20;
@@ -43,8 +47,9 @@ export function scriptOf(root: string): string {
 }
 
 /** Makes of `node SCRIPT ARGS` the same command through the launcher, which sizes the heap as it does for users. */
-export function throughLauncher([, script = "", ...args]: readonly string[]): readonly string[] {
-  return ["sh", script.replace(/\.cjs$/, ""), ...args];
+export function throughLauncher(command: readonly string[]): readonly string[] {
+  const [program, script = "", ...args] = command;
+  return program === EXECUTABLE ? command : [script.replace(/\.cjs$/, ""), ...args];
 }
 
 /** The secret of all clusters of tests, as the text of its file: a test leaves none at home. */
@@ -119,12 +124,13 @@ async function run(child: ChildProcessWithoutNullStreams, options: RunOptions): 
 
 /** Starts `synod ARGS` with pipes. */
 export function spawnSynod(args: readonly string[], options: Pick<RunOptions, "env" | "cwd"> = {}) {
-  return spawnProgram(process.execPath, [SYNOD_SCRIPT, ...args], options);
+  const [program = "", ...words] = [...START, ...args];
+  return spawnProgram(program, words, options);
 }
 
 /** As `spawnSynod`, through the launcher, which sizes the heap as it does for users. */
 export function launchSynod(args: readonly string[], { env }: Pick<RunOptions, "env"> = {}) {
-  return spawnProgram("sh", [SYNOD, ...args], { env: { PATH: `${dirname(process.execPath)}:${process.env["PATH"]}`, ...env } });
+  return spawnProgram(SYNOD, args, { env: { PATH: `${dirname(process.execPath)}:${process.env["PATH"]}`, ...env } });
 }
 
 /** Starts another program with pipes. */
@@ -143,7 +149,7 @@ export function startSynod(
   elsewhere: Elsewhere = (command) => command,
   env: RunOptions["env"] = {},
 ): ChildProcess {
-  return startLogged(elsewhere([process.execPath, SYNOD_SCRIPT, ...args]), logPath, { env: environment(env) });
+  return startLogged(elsewhere([...START, ...args]), logPath, { env: environment(env) });
 }
 
 /** Starts a command line in the background; what it prints is appended to `logPath`. */

@@ -1,5 +1,5 @@
 /**
- * Keeps the garbage of a long-running process in proportion to what lives. bin/synod lets V8 put off full collections until the heap has
+ * Keeps the garbage of a long-running process in proportion to what lives. The launcher lets V8 put off full collections until the heap has
  * 256 MiB, which saves a fifth of the CPU time at saturation. Under a light load that takes hours, and dropped arrays wait as long.
  */
 import { promptCollection } from "../../base/native.ts";

@@ -3,10 +3,12 @@
  * Node runs only two lookups at a time, in the threads that also serve the disk, and cannot cancel one. A lookup that would wait behind
  * them, or whose name was slow last time, therefore runs in a process of its own.
  */
-import { execFile } from "node:child_process";
+import { spawn } from "node:child_process";
 import { ADDRCONFIG, type LookupAddress } from "node:dns";
 import { lookup } from "node:dns/promises";
+import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
+import { argvOf, programFile } from "./own-files.ts";
 
 /** Rejects if the name has no address, or the resolver gives up. */
 export type LookUp = (host: string) => Promise<readonly LookupAddress[]>;
@@ -21,19 +23,20 @@ const SLOW_MS = 2000;
 
 /** As Node itself looks a name up when it connects. */
 const OPTIONS = { all: true, hints: ADDRCONFIG } as const;
-const PROGRAM = `require("node:dns").lookup(process.argv[1], ${JSON.stringify(OPTIONS)},
-  (error, addresses) => process.stdout.write(JSON.stringify(error?.message ?? addresses)))`;
 
 const inThread: LookUp = (host) => lookup(host, OPTIONS);
 
-export const inProcess: LookUp = (host) =>
-  new Promise((resolve, reject) => {
-    const env = { ...process.env, NODE_OPTIONS: "" };
-    execFile(process.execPath, ["-e", PROGRAM, "--", host], { env }, (error, printed) => {
-      const found: string | LookupAddress[] = error === null && /^["[]/.test(printed) ? JSON.parse(printed) : "the lookup could not be run";
-      typeof found === "string" ? reject(new Error(found, { cause: error })) : resolve(found);
-    });
-  });
+export const inProcess: LookUp = async (host) => {
+  const [argv0, ...words] = argvOf([], programFile("lookup-process"), [host, JSON.stringify(OPTIONS)]);
+  const child = spawn(process.execPath, words, { argv0, env: { ...process.env, NODE_OPTIONS: "" }, stdio: ["ignore", "pipe", "ignore"] });
+  await once(child, "spawn");
+  const printed = Buffer.concat(await child.stdout.toArray()).toString();
+  const found: string | LookupAddress[] = /^["[]/.test(printed) ? JSON.parse(printed) : "the lookup could not be run";
+  if (typeof found === "string") {
+    throw new Error(found);
+  }
+  return found;
+};
 
 /** One lookup at a time for each name: callers share it. */
 export function sharedLookUp(ways = { inThread, inProcess }, slowMs = SLOW_MS): LookUp {

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { Admin } from "../../api/gen/admin_pb.ts";
+import { heldFile } from "../adapters/own-files.ts";
 import { NOT_FOUND, OK, sendStatus, sendText } from "./answers.ts";
 import type { Page } from "./pages.ts";
 import type { HttpRequest } from "./request.ts";
@@ -110,12 +111,13 @@ export class WebFiles {
   private async read(name: string): Promise<WebFile | undefined> {
     const path = join(this.folder, name);
     try {
-      const modifiedMs = (await stat(path)).mtimeMs;
+      const held = heldFile(path);
+      const modifiedMs = held === undefined ? (await stat(path)).mtimeMs : 0;
       const known = this.kept.get(name);
       if (known?.modifiedMs === modifiedMs) {
         return known;
       }
-      const plain = await readFile(path);
+      const plain = held ?? (await readFile(path));
       const tag = `W/"${createHash("sha256").update(plain).digest("base64url")}"`;
       const file = { modifiedMs, tag, plain, packed: await promisify(gzip)(plain) };
       this.kept.set(name, file);

@@ -24,11 +24,11 @@ export type WebSocketCall = {
   readonly options: Omit<StreamCallOptions, "output" | "connection">;
 };
 
-let library: typeof import("ws") | undefined;
+let library: typeof import("./ws-library.ts") | undefined;
 
 /** Loaded on demand: most servers never see a WebSocket, and the library would delay each start. */
-function ws(): typeof import("ws") {
-  library ??= createRequire(import.meta.url)("ws") as typeof import("ws");
+function ws(): typeof import("./ws-library.ts") {
+  library ??= createRequire(import.meta.url)("./ws-library.ts") as typeof import("./ws-library.ts");
   return library;
 }
 
@@ -38,7 +38,7 @@ export function lackOfWebSockets(): string | undefined {
     ws();
     return undefined;
   } catch {
-    return "This server cannot load the package ws, which WebSockets need. If Synod was installed anew, restart the server.";
+    return "This server cannot load its code for WebSockets. If Synod was installed anew, restart the server.";
   }
 }
 

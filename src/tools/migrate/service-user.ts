@@ -5,7 +5,7 @@
 import { spawnSync } from "node:child_process";
 import { constants, existsSync, lstatSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { fileURLToPath } from "node:url";
+import { IS_EXECUTABLE } from "../../main/adapters/own-files.ts";
 import { refusal } from "../../terminal/errors.ts";
 import { checkAccess } from "./folders.ts";
 import type { Member } from "./member.ts";
@@ -47,7 +47,9 @@ export function becomeServiceUser({ folders, user }: Member): void {
     process.setgroups?.([...(user?.groups ?? ofAccount), ...ofVolume]);
     process.setgid?.(user?.gid ?? ofAccount[0] ?? gid);
     process.setuid?.(uid);
-    checkAccess(fileURLToPath(import.meta.url), "read");
+    if (!IS_EXECUTABLE) {
+      checkAccess(import.meta.filename, "read"); // more of the package is loaded later
+    }
     checkAccess(dataDir, "write to");
     checkAccess(dirname(member), "write to");
   }

@@ -1,4 +1,4 @@
-/** The program under the name `etcdctl` (deploy/etcd). It has those habits of etcdctl that scripts count on and `synodctl` refuses. */
+/** The program under the name `etcdctl` (launcher/names.ts). It has those habits of etcdctl that scripts count on and `synodctl` refuses. */
 import { asksForTls } from "../../base/address.ts";
 import { CliError, EXIT } from "../../terminal/errors.ts";
 import { print, warn } from "../../terminal/output/print.ts";

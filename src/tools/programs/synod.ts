@@ -8,7 +8,10 @@ import { COMMANDS } from "./shared-commands.ts";
 import { STORE_PROGRAM } from "./store-program.ts";
 
 /** Runs `argv`, which has the form of `process.argv`, and ends the process. */
-export async function main(argv: readonly string[], keepCode: KeepCode): Promise<void> {
+export async function main(argv: readonly string[], keepCode: KeepCode, program: "synod" | "synodctl"): Promise<void> {
+  if (program === "synodctl") {
+    return (await import("./synodctl.ts")).main(argv, keepCode);
+  }
   const isOfStore = COMMANDS.use.some(({ name }) => name === argv[2]);
   // A server asks for its free space all the time, which does the same.
   if (!isOfStore && argv[2] !== "server") {

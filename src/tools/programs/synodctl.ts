@@ -1,6 +1,6 @@
 /** `synodctl`: etcdctl's commands and some more, for Synod and for etcd. It must never need anything from the server's package. */
-import { join } from "node:path";
 import { StoreError } from "../../client/error.ts";
+import { readVersion } from "../../main/package.ts";
 import { explainRequest } from "../common/connect/failures.ts";
 import { CONNECTION_FLAGS, connectionOptions, settingLookup } from "../common/connect/options.ts";
 import type { Program } from "../common/frame/command.ts";
@@ -37,10 +37,4 @@ Help for one command: synod put --help`,
 export function main(argv: readonly string[], keepCode: KeepCode): Promise<void> {
   const isEtcdctl = argv[2] === "--as-etcdctl";
   return isEtcdctl ? runProgram(asEtcdctl(SYNODCTL), argv.toSpliced(2, 1), keepCode) : runProgram(SYNODCTL, argv, keepCode);
-}
-
-/** The package's manifest lies above bin/synodctl, which npm starts through a link. */
-function readVersion(): string {
-  const { readFileSync, realpathSync } = process.getBuiltinModule("node:fs");
-  return JSON.parse(readFileSync(join(realpathSync(process.argv[1] ?? ""), "../../package.json"), "utf8")).version;
 }

@@ -4,6 +4,7 @@ import { closeSync, openSync, readSync, renameSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import type { ApiError } from "../../api/rpc/terms/synod-errors.ts";
 import { messageOf } from "../../base/errors.ts";
+import { argvOf } from "../../main/adapters/own-files.ts";
 import { LAUNCHER } from "../../main/package.ts";
 import type { Faults, ToServer, ToSupervisor, Traced, UP_VARIABLE, Warning } from "../../main/supervisor.ts";
 import { CliError, EXIT } from "../../terminal/errors.ts";
@@ -53,8 +54,10 @@ export class ServerProcess {
     this.planned = planned;
     const log = openLog(planned.logFile);
     this.logStart = log.size;
+    const [argv0, ...words] = argvOf(process.execArgv, LAUNCHER, ["server", planned.argument]);
     // A session of its own: Ctrl-C reaches only `up`, which then stops the servers in order.
-    this.child = spawn(process.execPath, [...process.execArgv, LAUNCHER, "server", planned.argument], {
+    this.child = spawn(process.execPath, words, {
+      argv0,
       stdio: ["ignore", log.descriptor, log.descriptor, "ipc"],
       serialization: "advanced", // keeps byte arrays intact
       detached: true,

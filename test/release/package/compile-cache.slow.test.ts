@@ -6,14 +6,15 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { chmodSync, chownSync, cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { delimiter, dirname, join } from "node:path";
+import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { pathToFileURL } from "node:url";
 import { Script } from "node:vm";
 import { crc32 } from "node:zlib";
 import { startServer } from "../../../src/main/embedded/index.ts";
 import { Service } from "../../client/etcd/start/service.ts";
 import { CACHE_HITS, COUNT_CACHE_HITS } from "../../support/cache-hits.ts";
-import { freePorts, ROOT, runProgram, SYNOD, SYNODCTL, synod } from "../../support/processes.ts";
+import { freePorts, ROOT, runProgram, SYNOD, synod } from "../../support/processes.ts";
 
 const STRANGER = 12_345;
 const NEEDS_ROOT = {
@@ -28,7 +29,7 @@ function install(t: TestContext) {
   const [main, loader, cache] = [join(folder, "main.cjs"), join(folder, "loader.cjs"), join(folder, "compile-cache")];
   const write = (word: string): void => writeFileSync(main, `console.log("${word}");`);
   const entry = (): string => join(cache, readdirSync(cache)[0] ?? "");
-  cpSync(join(ROOT, "dist/synod/loader.cjs"), loader);
+  cpSync(join(ROOT, "packages/client/dist/loader.cjs"), loader);
   write("genuine");
 
   /** `first` is code that runs before the loader. */
@@ -137,12 +138,11 @@ test("help and a failure leave the cache open to the command's own code", async 
   assert.ok(cachedBytes() > before * 1.1, `${before} bytes grew to ${cachedBytes()}`);
 });
 
-test("after the image's script, a server finds code for each of its files, with any memory", async (t) => {
+test("with the cache that the executable gets, a server finds code for each of its files, with any memory", async (t) => {
   const { folder } = install(t);
-  const PATH = [dirname(SYNOD), dirname(SYNODCTL), dirname(process.execPath), process.env["PATH"]].join(delimiter);
-  const env = { PATH, NODE_COMPILE_CACHE: folder, NODE_DISABLE_COMPILE_CACHE: "" };
-  const filled = await runProgram("sh", [join(ROOT, "deploy/fill-cache.sh")], { env });
-  assert.equal(filled.status, 0, filled.stderr);
+  const { fillCache } = await import(pathToFileURL(join(ROOT, "scripts/executable/fill-cache.js")).href);
+  await fillCache(folder);
+  const env = { NODE_COMPILE_CACHE: folder, NODE_DISABLE_COMPILE_CACHE: "" };
   const [client, peer] = await freePorts(2);
   const flags = [`--listen-client-urls=http://127.0.0.1:${client}`, `--listen-peer-urls=http://127.0.0.1:${peer}`];
   const counted = { ...env, NODE_OPTIONS: COUNT_CACHE_HITS, SYNOD_MAX_MEMORY_BYTES: String(2 ** 29) };
@@ -208,5 +208,5 @@ test("a server keeps its heap's sizes, and can still use the compiled code of No
   const [plainTag] = await figuresOf("node", "-e", "0");
   const [, limit] = await figuresOf("node", "--max-semi-space-size=8", "-e", "0");
   assert.ok(Number(limit) > 0);
-  assert.deepEqual(await figuresOf("sh", join(ROOT, "bin/synod"), "server", "--help"), [plainTag, limit]);
+  assert.deepEqual(await figuresOf(join(ROOT, "bin/synod"), "server", "--help"), [plainTag, limit]);
 });

@@ -36,5 +36,5 @@ test("git checks bin/synod out with LF, also with core.autocrlf=true", {
   skip: !existsSync(join(ROOT, ".git")) && "no clone",
 }, async () => {
   const { stdout } = await runProgram("git", ["-c", "core.autocrlf=true", "cat-file", "--filters", "HEAD:bin/synod"], { cwd: ROOT });
-  assert.match(stdout, /^#!\/bin\/sh\n/);
+  assert.match(stdout, /^#!\/usr\/bin\/env node\n/);
 });

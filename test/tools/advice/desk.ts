@@ -1,10 +1,10 @@
 /** An operator's shell in a folder of its own, with the commands of the image. It ends the servers that it has started. */
 import { notEqual, ok } from "node:assert/strict";
-import { chmodSync, copyFileSync, mkdirSync } from "node:fs";
+import { mkdirSync, symlinkSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { temporaryFolder } from "../../../src/base/testing/temporary-folder.ts";
 import { Host } from "../../support/host.ts";
-import { freePorts, ROOT, SYNOD, SYNODCTL } from "../../support/processes.ts";
+import { freePorts, SYNOD, SYNODCTL } from "../../support/processes.ts";
 import { until } from "../../support/wait.ts";
 
 const SERVERS_MAX = 6;
@@ -19,8 +19,7 @@ export class Desk extends Host {
     const bin = join(desk.cwd, "bin");
     mkdirSync(bin);
     for (const name of ["etcd", "etcdctl", "etcdutl"]) {
-      copyFileSync(join(ROOT, "deploy", "etcd"), join(bin, name));
-      chmodSync(join(bin, name), 0o755);
+      symlinkSync(SYNOD, join(bin, name));
     }
     for (const [at, port] of (await freePorts(2 * SERVERS_MAX)).entries()) {
       desk.env[`${at < SERVERS_MAX ? "C" : "P"}${(at % SERVERS_MAX) + 1}`] = `127.0.0.1:${port}`;

@@ -108,7 +108,7 @@ test("the way back names its tool and its etcd, and refuses what they would not 
     {},
     1,
   );
-  const alone = 'mkdir -p only; for name in synod node flock readlink; do ln -sf "$(command -v $name)" only; done; PATH=$PWD/only';
+  const alone = 'mkdir -p only; for name in synod node; do ln -sf "$(command -v $name)" only; done; PATH=$PWD/only';
   const real = (await one.run("command -v etcdutl")).trim();
   wrapper(one, `exec ${real} "$@"`, "/bin/echo etcdctl version: 3.4.23");
   await one.refuses(`${alone}; ${back}`, /etcdutl was not found/, {}, 1);

@@ -20,7 +20,7 @@ import { checkArgs, findCommand, leadingFlags, parseWords, syntaxOf } from "./pa
 /** A command that has used less is far from a collection, and saves its 10 ms. */
 const SMALL_HEAP_BYTES = 16 * 1024 * 1024;
 
-/** Adds the code that has run to the cache of compiled code, once for each `use`: see programs/loader.ts. */
+/** Adds the code that has run to the cache of compiled code, once for each `use`: see launcher/loader.ts. */
 export type KeepCode = (use: string) => void;
 
 /** Runs `argv`, which has the form of `process.argv`, and ends the process. */

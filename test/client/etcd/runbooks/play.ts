@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { etcdWithAllChecks, isRecent } from "../../../support/etcd.ts";
 import { Host } from "../../../support/host.ts";
-import { freePorts, ROOT } from "../../../support/processes.ts";
+import { freePorts, SYNOD, SYNODCTL } from "../../../support/processes.ts";
 
 export type StoreName = "Synod" | "etcd";
 /** A script with its checks. It must pass on both stores. */
@@ -31,9 +31,9 @@ function hostOf(store: StoreName, ports: readonly number[]): Host {
   const programs = join(folder, "bin");
   mkdirSync(programs);
   for (const name of store === "Synod" ? ["etcd", "etcdctl", "etcdutl"] : []) {
-    symlinkSync(join(ROOT, "deploy", "etcd"), join(programs, name));
+    symlinkSync(SYNOD, join(programs, name));
   }
-  const path = [programs, real, join(ROOT, "bin"), join(ROOT, "packages/client/bin"), dirname(process.execPath), process.env["PATH"]];
+  const path = [programs, real, dirname(SYNOD), dirname(SYNODCTL), dirname(process.execPath), process.env["PATH"]];
   const env: Record<string, string> = { PATH: path.join(":"), REAL: real };
   for (let i = 0; i < SERVERS_MAX; i++) {
     const [client, peer] = ports.slice(2 * i);

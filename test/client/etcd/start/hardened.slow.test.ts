@@ -1,5 +1,5 @@
 /** A server in a unit that was hardened for etcd. No systemd runs here, so harden.py applies its directives to the real process. */
-import { equal, match } from "node:assert/strict";
+import { match } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -16,15 +16,10 @@ const under = (directive: string, command: string): string => `python3 ${HARDEN}
 const flags = (n: number): string =>
   `--data-dir data --listen-client-urls http://$C${n} --advertise-client-urls http://$C${n} --listen-peer-urls http://$P${n}`;
 
-test("under MemoryDenyWriteExecute, the unit's command names the directive", { skip }, async () => {
+test("under MemoryDenyWriteExecute, Node ends as the manual says", { skip }, async () => {
   await using desk = await Desk.create();
-  for (const command of [`synod server ${flags(1)}`, "synod --version"]) {
-    const { status, stdout } = await desk.attempt(`exec ${under("MemoryDenyWriteExecute", command)}`);
-    match(stdout, /^Error: Node.js cannot run here.*\ntry: MemoryDenyWriteExecute=no in the unit\n$/);
-    equal(status, 128);
-  }
-  const broken = await desk.attempt("INVOCATION_ID=1 NODE_OPTIONS=--no-such-option synod server");
-  match(broken.stdout, /^\S*node: --no-such-option is not allowed/, "another failure of Node is not blamed on the directive");
+  const { stdout } = await desk.attempt(`ulimit -c 0; exec ${under("MemoryDenyWriteExecute", `synod server ${flags(1)}`)}`);
+  match(stdout, /Check failed: 12 == /);
 });
 
 test("without Unix sockets a server serves, keeps others out, and starts again after a kill", { skip }, async () => {

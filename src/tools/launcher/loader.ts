@@ -5,7 +5,7 @@
  *
  * Code is kept after use, so it has only the functions that have run: the others would cost time and memory at each start. An entry lists
  * the uses that it has seen, such as `synod get`, and a new use adds its functions. So no command is slow because another one came first.
- * Node's own cache is written only once, and Node 20 lacks it.
+ * Node's own cache is written only once. The executable holds the entries that its build has left, and keeps no others.
  */
 import {
   accessSync,
@@ -20,10 +20,12 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { Script } from "node:vm";
 import { crc32 } from "node:zlib";
+import { heldFile, IS_EXECUTABLE } from "../../main/adapters/own-files.ts";
 
+const CACHE_FOLDER = "compile-cache";
 const CHECKSUM_BYTES = 4;
 const WRITABLE_BY_OTHERS = 0o022;
 
@@ -35,8 +37,9 @@ type Place = { readonly path: string; readonly seed: number };
 type Loaded = { readonly script: Script; readonly place: Place; readonly entry: Entry | undefined };
 
 const user = process.geteuid?.();
-const owner = statSync(__filename).uid;
-const folder = attempt(openFolder);
+const owner = IS_EXECUTABLE ? undefined : statSync(__filename).uid;
+const home = IS_EXECUTABLE ? join(process.execPath, "dist/synod") : __dirname;
+const folder = IS_EXECUTABLE ? undefined : attempt(openFolder);
 const modules = new Map<string, { exports: unknown }>();
 /** The files that have been loaded since the last call of `keepCode`. */
 const loaded: Loaded[] = [];
@@ -48,7 +51,7 @@ export function load(name: string): unknown {
   }
   let module = modules.get(name);
   if (module === undefined) {
-    const filename = join(__dirname, name);
+    const filename = join(home, name);
     module = { exports: {} };
     compile(name, filename).runInThisContext()(load, module, filename);
     modules.set(name, module);
@@ -72,18 +75,18 @@ export function keepCode(use: string): void {
   }
 }
 
-function compile(name: string, filename: string): Script {
-  const source = readFileSync(filename);
+function compile(name: string, path: string): Script {
+  const source = heldFile(path) ?? readFileSync(path);
+  const filename = basename(path); // it is cached with the code, which may run in another place
   const wrapped = `(function (require, module, __filename) {${source}\n})`;
+  // Commands that get flags for Node run other code than the small ones, so they keep their own.
+  const entryName = `${name}-${process.version}-${process.execArgv.length}`;
   if (folder === undefined) {
-    return new Script(wrapped, { filename });
+    const held = heldFile(join(home, CACHE_FOLDER, entryName));
+    return new Script(wrapped, { filename, cachedData: held && parseEntry(held).code });
   }
-  const place = {
-    // V8 rejects code that was compiled under other flags, so starts with different flags keep their own.
-    path: join(folder, `${name}-${process.version}-${process.execArgv.length}`),
-    // V8 notices neither damage nor a changed source of the same length.
-    seed: crc32(source, crc32(process.execPath)),
-  };
+  // V8 notices neither damage nor a changed source of the same length.
+  const place = { path: join(folder, entryName), seed: crc32(source, crc32(process.execPath)) };
   const entry = attempt(() => readEntry(place));
   const script = new Script(wrapped, { filename, cachedData: entry?.code });
   loaded.push({ script, place, entry: script.cachedDataRejected ? undefined : entry });
@@ -96,7 +99,7 @@ function openFolder(): string | undefined {
   if (isDisabled || user === undefined) {
     return undefined;
   }
-  const path = named ? join(named, "synod") : join(__dirname, "compile-cache");
+  const path = named ? join(named, "synod") : join(home, CACHE_FOLDER);
   if (named || user === owner) {
     mkdirSync(path, { recursive: true, mode: 0o755 });
   }
@@ -125,14 +128,16 @@ function readEntry({ path, seed }: Place): Entry | undefined {
     }
     const bytes = readFileSync(file);
     const body = bytes.subarray(0, -CHECKSUM_BYTES);
-    if (bytes.readUInt32LE(body.length) !== crc32(body, seed)) {
-      return undefined;
-    }
-    const codeEnd = body.lastIndexOf("\n");
-    return { code: body.subarray(0, codeEnd), uses: body.toString("utf8", codeEnd + 1).split(",") };
+    return bytes.readUInt32LE(body.length) === crc32(body, seed) ? parseEntry(bytes) : undefined;
   } finally {
     closeSync(file);
   }
+}
+
+function parseEntry(bytes: Buffer): Entry {
+  const body = bytes.subarray(0, -CHECKSUM_BYTES);
+  const codeEnd = body.lastIndexOf("\n");
+  return { code: body.subarray(0, codeEnd), uses: body.toString("utf8", codeEnd + 1).split(",") };
 }
 
 /** A reader that comes during the write finds a wrong checksum. */
