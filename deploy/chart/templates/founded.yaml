@@ -57,26 +57,12 @@ spec:
     - name: mark
       {{- include "synod.container" (dict "Values" (dict "image" .Values.image "resources" $resources)) | nindent 6 }}
       command:
-        - node
-        - --input-type=module
-        - --eval
-        - |
-          import { readFileSync } from "node:fs";
-          import { setTimeout } from "node:timers/promises";
-          const { PROBE, MARK, TOKEN } = process.env;
-          process.on("SIGTERM", () => process.exit(1));
-          const isReady = () => fetch(PROBE, { signal: AbortSignal.timeout(5000) }).then(({ ok }) => ok, () => false);
-          while (!(await isReady())) await setTimeout(2000);
-          const answer = await fetch(MARK, {
-            method: "PATCH",
-            headers: { authorization: `Bearer ${readFileSync(TOKEN, "utf8")}`, "content-type": "application/merge-patch+json" },
-            body: JSON.stringify({ data: { founded: "While this key exists, a server with an empty volume only joins the cluster." } }),
-          });
-          if (!answer.ok) throw new Error(await answer.text());
+        - synod
+        - __mark-bootstrapped
+        - http://{{ $name }}-0.{{ include "synod.domain" . }}:2381/readyz
+        - https://kubernetes.default.svc/api/v1/namespaces/{{ .Release.Namespace }}/configmaps/{{ $name }}-founded
+        - /etc/synod/account/token
       env:
-        - { name: PROBE, value: "http://{{ $name }}-0.{{ include "synod.domain" . }}:2381/readyz" }
-        - { name: MARK, value: "https://kubernetes.default.svc/api/v1/namespaces/{{ .Release.Namespace }}/configmaps/{{ $name }}-founded" }
-        - { name: TOKEN, value: /etc/synod/account/token }
         - { name: NODE_EXTRA_CA_CERTS, value: /etc/synod/account/ca.crt }
       volumeMounts:
         - { name: account, mountPath: /etc/synod/account, readOnly: true }

@@ -10,6 +10,7 @@ import { archive } from "../archive/group.ts";
 import { DEFAULT_DATA_DIR } from "../common/connect/local-cluster.ts";
 import { CONNECTION_FLAGS } from "../common/connect/options.ts";
 import type { Command, Group, Program, Terms } from "../common/frame/command.ts";
+import { markBootstrapped } from "../mark-bootstrapped.ts";
 import { migrateCommand } from "../migrate/command.ts";
 import { du, top } from "../top/commands.ts";
 import { COMMANDS } from "./shared-commands.ts";
@@ -441,6 +442,6 @@ export const SYNOD: Program = {
       ...COMMANDS.operate.map(withFileCommands),
     ],
     Test: [...COMMANDS.test, checkHistory, sim],
-    "Set up": [certs, ...COMMANDS.setUp],
+    "Set up": [certs, ...COMMANDS.setUp, markBootstrapped],
   },
 };

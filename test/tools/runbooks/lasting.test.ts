@@ -19,7 +19,7 @@ const OTHERS = `
   user add, user delete, user get, user list, user passwd, user grant-role, user revoke-role
   role add, role delete, role get, role list, role grant-permission, role revoke-permission
   bench, check perf, check datascale, check-history, sim
-  certs, context add, context use, context list, context remove, completion, __complete, version`;
+  certs, context add, context use, context list, context remove, completion, __complete, __mark-bootstrapped, version`;
 
 function namesOf(one: Command | Group): readonly string[] {
   return "run" in one ? [one.name] : one.commands.map(({ name }) => `${one.name} ${name}`);

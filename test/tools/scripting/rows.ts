@@ -131,5 +131,6 @@ export const ROWS: Readonly<Record<string, Row | string>> = {
   "context remove": { ...CONTEXT, words: "a", check: "! synod context use a" },
   completion: { words: "bash", isLocal: true },
   __complete: "only the Tab key calls it",
+  "__mark-bootstrapped": "only the chart's job calls it",
   version: { isLocal: true },
 };
