@@ -21,9 +21,7 @@ x-server: &server
     SYNOD_ALLOWED_HOSTS: localhost
     ETCDCTL_ENDPOINTS: localhost:2379 # for `docker compose exec synod1 synod status`
   healthcheck:
-    # A line for the shell, because podman splits the items of a list at spaces.
-    test: >-
-      node -e "fetch('http://127.0.0.1:2379/readyz').then(({ ok }) => process.exit(ok ? 0 : 1))"
+    test: wget -q -Y off -O /dev/null http://127.0.0.1:2379/readyz # -Y off: Docker may set http_proxy
     interval: 10s
     start_period: 1m
 

@@ -116,6 +116,8 @@ async function install(): Promise<string> {
   await assert.rejects(kubectl(`run unconfined --image=${IMAGE}`), /violates PodSecurity/);
   await set("synod", ...ONE_SMALL_NODE, ...VALUES, ...UNKNOWN_IDS);
   await awaitVoters(3);
+  await kubectl("wait --for=condition=complete --timeout=2m job --all");
+  assert.match(await field("configmap/synod-founded", "data.founded"), /only joins/);
   assert.match(await exec("synod-0", "synod auth status --secret-file=/etc/synod/secret/secret"), /true/);
   for (const pod of FOUNDERS) {
     assert.equal(await field(`pod/${pod}`, "status.containerStatuses[0].restartCount"), "0");

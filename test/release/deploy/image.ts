@@ -63,8 +63,6 @@ export async function ownLimits(): Promise<readonly string[]> {
 export async function buildImage(cache: string, node: string): Promise<void> {
   const debian = join(cache, "debian.tar");
   mkdirSync(cache, { recursive: true });
-  await step("the base", () =>
-    cached(debian, (draft) => run("mmdebstrap --variant=essential --include=libstdc++6,libatomic1 --format=tar bookworm", draft)),
-  );
+  await step("the base", () => cached(debian, (draft) => run("mmdebstrap --variant=apt --include=libatomic1 --format=tar trixie", draft)));
   await step("the image", () => cached(archiveIn(cache), (draft) => build(debian, node, draft)));
 }

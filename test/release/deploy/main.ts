@@ -11,7 +11,7 @@ import { runInSandbox, SCRATCH, whyNoSandbox } from "./sandbox.ts";
 import { missing, type Tool } from "./tools.ts";
 
 const USAGE = `npm run check -- deploy [--only build|podman|kubelet|kubeadm] [--node PROGRAM] [--image FOLDER]
-  --node   the Node.js of the image
+  --node   the Node.js that builds the executable
   --image  keep the base and the image there, and use them again`;
 
 const text = { type: "string" } as const;

@@ -27,7 +27,9 @@ async function checkHealth(service: Service): Promise<void> {
 
 export async function podmanSteps(archive: string): Promise<void> {
   await step("podman", () => startPodman(archive));
+  await step("what the image holds", checkContents);
   await step("the image alone", runAlone);
+  await step("a manifest that starts etcd from bash", runScript);
   await step("the cache of compiled code", checkCache);
   await step("a limit of 256 MiB", fillMemory);
   await step("any uid", runAsStranger);
@@ -57,11 +59,25 @@ async function startPodman(archive: string): Promise<string> {
   return run("podman --version");
 }
 
+async function checkContents(): Promise<string> {
+  const shell = (script: string): Promise<string> => run(`podman run --rm --pull=never --network=none ${IMAGE} sh -ec`, script);
+  assert.equal(await shell("for name in node npm apt apt-get dpkg rpm perl; do command -v $name || true; done"), "");
+  assert.equal(await shell("find / -xdev -type f -perm /6000 2>/dev/null || true"), "", "no program raises its rights");
+  assert.equal(await shell("whoami; touch /tmp/file"), "synod");
+  assert.match(await shell("cat /usr/local/share/synod/LICENSES.txt"), /Copyright Node\.js contributors/);
+  assert.match(await shell("cat /usr/share/doc/busybox/copyright /usr/share/common-licenses/GPL-2"), /GNU GENERAL PUBLIC LICENSE/);
+  const bytes = Number(await run(`podman image inspect --format={{.Size}} ${IMAGE}`));
+  return `${(bytes / 1e6).toFixed(0)} MB with its licences, and without Node.js or a package manager`;
+}
+
 /** The command of docs/operate/containers.md, with more flags. */
-async function startAlone(flags: string): Promise<void> {
+async function startAlone(flags: string, ...command: readonly string[]): Promise<void> {
   const usual = "-p 127.0.0.1:2379:2379 -e ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379";
-  await run(`podman run -d --name=alone --pull=never --read-only --read-only-tmpfs=false --cap-drop=all ${usual} ${flags} ${IMAGE}`);
-  await until("the server", () => etcdctl("endpoint health"));
+  await run(
+    `podman run -d --name=alone --pull=never --read-only --read-only-tmpfs=false --cap-drop=all ${usual} ${flags} ${IMAGE}`,
+    ...command,
+  );
+  await until("the server", async () => (await fetch("http://127.0.0.1:2379/readyz")).ok || null);
 }
 
 async function stopAlone(): Promise<void> {
@@ -79,12 +95,28 @@ async function runAlone(): Promise<string> {
   await exec("etcdutl snapshot status saved.db");
   await exec("etcdutl snapshot restore saved.db --data-dir restored");
   await etcdctl("put city Rome");
-  const node = await exec("node -v");
   await stopAlone();
   await startAlone("-v alone:/var/lib/synod -e ETCD_DATA_DIR=restored");
   assert.equal(await etcdctl("get city"), "city\nParis");
   await stopAlone();
-  return `etcd, etcdctl and etcdutl save and restore, on Node ${node}`;
+  return "etcd, etcdctl and etcdutl save and restore";
+}
+
+/** As the StatefulSets for other images do. `ETCD_ROOT_PASSWORD` and the uid are those of Bitnami's. */
+async function runScript(): Promise<string> {
+  const script = `
+    name=$(hostname -s)
+    [[ $name =~ -([0-9]+)$ ]]
+    getent hosts $name
+    exec /usr/local/bin/etcd --name member\${BASH_REMATCH[1]} --data-dir /bitnami/etcd/data`;
+  const flags = "--hostname=etcd-7 --user=1001 -v script:/bitnami/etcd -e ETCD_ROOT_PASSWORD=sesame";
+  await startAlone(flags, "/usr/bin/env", "bash", "-ec", script);
+  const probe = (line: string): Promise<string> => run("podman exec alone /bin/bash -ec", line);
+  await probe(": < /dev/tcp/localhost/2379");
+  assert.match(await probe("etcdctl --user root:$ETCD_ROOT_PASSWORD member list | grep started | cut -d, -f3"), /^member7$/);
+  await assert.rejects(etcdctl("get city"), /user name is empty/);
+  await stopAlone();
+  return "its script and its probes run, and clients must log in";
 }
 
 async function checkCache(): Promise<string> {
@@ -105,7 +137,8 @@ async function quotaMib(service: Service): Promise<number> {
 async function fillMemory(): Promise<string> {
   const flags = "--memory=256m --memory-swap=256m -v small:/var/lib/synod";
   const allocate = async (mib: number): Promise<number | null> =>
-    (await runProgram("podman", `run --rm --pull=never ${flags} ${IMAGE} node -e Buffer.alloc(${mib * MIB},1)`.split(" "))).status;
+    (await runProgram("podman", `run --rm --pull=never ${flags} ${IMAGE} dd if=/dev/zero of=/dev/null bs=${mib}M count=1`.split(" ")))
+      .status;
   assert.deepEqual([await allocate(100), await allocate(300)], [0, 137]);
   await startAlone(flags);
   assert.equal(await quotaMib("synod1"), 31);
