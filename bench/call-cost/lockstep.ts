@@ -106,7 +106,7 @@ export class Lockstep {
   /** Runs the servers until `work` is done. Whenever all of them wait, `millis` pass. */
   async run<T>(work: Promise<T>, millis = 0): Promise<T> {
     let isDone = false;
-    Promise.allSettled([work]).then(() => {
+    void Promise.allSettled([work]).then(() => {
       isDone = true;
     });
     for (const end = performance.now() + PATIENCE_MS; !isDone; await this.pass(millis)) {

@@ -53,7 +53,7 @@ class Running {
       };
       this.child.stdout?.on("data", look);
       this.child.stderr?.on("data", look);
-      this.exit.then((code) => reject(new Error(`ended with ${code} before ${pattern}: ${this.stdout}${this.stderr}`)));
+      this.exit.then((code) => reject(new Error(`ended with ${code} before ${pattern}: ${this.stdout}${this.stderr}`)), reject);
       look();
     });
   }

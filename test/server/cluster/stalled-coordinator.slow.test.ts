@@ -74,14 +74,12 @@ class Readers {
 
   private async run(address: string, counters: Counters, reader: number): Promise<void> {
     const channel = new RawChannel(address);
-    const open = new Set<Promise<void>>();
+    const readings: Promise<void>[] = [];
     for (let n = reader; !this.stopping; n++) {
-      const reading = this.read(channel, counters, n % COUNTERS);
-      open.add(reading);
-      reading.finally(() => open.delete(reading));
+      readings.push(this.read(channel, counters, n % COUNTERS));
       await pause(READ_EVERY_MS);
     }
-    await Promise.all(open);
+    await Promise.all(readings);
     channel.close();
   }
 
