@@ -1,5 +1,5 @@
 /** Many whole runs: storms are clean and cover the hard cases. A seed gives the same trace on the Node that SYNOD_OTHER_NODE names. */
-import { deepEqual, equal, notEqual, ok } from "node:assert/strict";
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -101,12 +101,10 @@ test("a long lease ends amid handovers although acceptors fail on slow links", a
   }
 });
 
-test("another version of Node runs the same", {
+test("the newest Node runs the same", {
   skip: ONLY_IN_FULL || (OTHER_NODE === undefined && "SYNOD_OTHER_NODE names no other Node"),
 }, async () => {
   ok(OTHER_NODE !== undefined);
-  const version = spawnSync(OTHER_NODE, ["--version"], { encoding: "utf8" }).stdout.trim();
-  notEqual(version.split(".")[0], process.version.split(".")[0], "SYNOD_OTHER_NODE is another major version");
   const script = join(import.meta.dirname, "testing/print-traces.ts");
   const { stdout, stderr } = spawnSync(OTHER_NODE, [script, ...TRACED.map(String)], { encoding: "utf8" });
   const own: string[] = [];

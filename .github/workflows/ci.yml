@@ -55,15 +55,13 @@ jobs:
         run: .ci/run ${{ env.FULL }}
 
   clone:
-    name: npm test on ${{ matrix.system }}, Node ${{ matrix.node }}
+    name: npm test on ${{ matrix.system }}
     runs-on: ${{ matrix.system }}
     timeout-minutes: 30
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - { system: macos-latest, node: "26" }
-          - { system: ubuntu-latest, node: "26" }
+        system: [macos-latest, ubuntu-latest]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -71,7 +69,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
       - run: npm test
 
   windows:
