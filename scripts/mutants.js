@@ -9,10 +9,10 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import { argv } from "node:process";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { pathToFileURL } from "node:url";
 import { bundle, readHarmfulBugs, testFileOf } from "./plant.js";
 
-const script = fileURLToPath(import.meta.url);
+const script = import.meta.filename;
 const root = join(dirname(script), "..");
 const page = join(root, "sim", "mutants", "MUTANTS.md");
 const SEEDS_MAX = 2000;

@@ -5,9 +5,8 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
 
-const ROOT = fileURLToPath(new URL("..", import.meta.url));
+const ROOT = join(import.meta.dirname, "..");
 const STABLE = /^v?\d+(\.\d+)*$/;
 
 /** The files with pins. Each pattern captures a name and a version. Go's other modules follow these. */
@@ -67,7 +66,7 @@ export function behind(pins, releasesOf) {
   });
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
+if (process.argv[1] === import.meta.filename) {
   for (const file of Object.keys(PIN_FILES)) {
     try {
       for (const line of behind(pinsOf(file), askRegistry)) {

@@ -1,6 +1,6 @@
 /** `npm run bench`, `npm run check` and `npm run release`: builds, and runs the program that the first word names. The other words are its own. */
+import { join } from "node:path";
 import { spawnSync } from "node:child_process";
-import { fileURLToPath } from "node:url";
 
 /** The file and the purpose of each program. The one named "" runs if no name is given. */
 const PROGRAMS = {
@@ -57,7 +57,7 @@ if (name === "help" || (name === "" && words.includes("--help"))) {
 }
 
 const [file] = programs[name];
-const pathOf = (relative) => fileURLToPath(new URL(`../${relative}`, import.meta.url));
+const pathOf = (relative) => join(import.meta.dirname, `../${relative}`);
 if (file.endsWith(".ts") && spawnSync(process.execPath, [pathOf("scripts/prepare.js"), "--all"], { stdio: "inherit" }).status !== 0) {
   process.exit(1);
 }

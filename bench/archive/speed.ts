@@ -8,7 +8,6 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { KV } from "../../src/api/gen/etcd/rpc_pb.ts";
@@ -43,7 +42,7 @@ const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- arc
 const sizes = flags.megabytes.split(",").map((text) => numberOf("megabytes", text, { min: 1, max: 4000, isWhole: true }));
 const steadyMs = 1000 * numberOf("seconds", flags.seconds, { min: 1, max: 3600, isWhole: true });
 const size = numberOf("servers", flags.servers, { min: 1, max: 5, isWhole: true });
-const generator = fork(fileURLToPath(new URL("../common/load/generator.ts", import.meta.url)));
+const generator = fork(join(import.meta.dirname, "../common/load/generator.ts"));
 
 /** Puts a second, at full speed unless `everyMs` sets the pace. */
 async function load(servers: Servers, timing: Pick<Job, "warmUpMs" | "measureMs" | "everyMs">): Promise<number> {

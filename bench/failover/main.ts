@@ -3,13 +3,12 @@
  * where a write failed or was lost. `-- --write` replaces the README's picture.
  */
 import { writeFileSync } from "node:fs";
-import { relative, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
+import { relative, resolve, join } from "node:path";
 import { draw } from "./picture.ts";
 import { runExperiment } from "./run.ts";
 import { headline, sparkline, summarize } from "./summary.ts";
 
-const README_PICTURE = fileURLToPath(new URL("../../docs/images/coordinator-killed.svg", import.meta.url));
+const README_PICTURE = join(import.meta.dirname, "../../docs/images/coordinator-killed.svg");
 const PICTURE = process.argv.includes("--write") ? README_PICTURE : resolve("synod-demo.svg");
 const COLUMNS = 72;
 

@@ -2,9 +2,9 @@
  * `npm run bench -- --floods`: runs each attack of attacks.ts against the coordinator of a new cluster, while a normal client writes.
  * Reports the coordinator's memory and that client's results, next to etcd's if it is installed.
  */
+import { join } from "node:path";
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
-import { fileURLToPath } from "node:url";
 import { ending } from "../../test/support/processes.ts";
 import { residentBytes } from "../../test/support/usage.ts";
 import type { Job, Order, Reply } from "../common/load/job.ts";
@@ -18,7 +18,7 @@ const PUT_EVERY_MS = 10;
 const SAMPLE_MS = 50;
 const MIB = 2 ** 20;
 
-const script = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+const script = (path: string): string => join(import.meta.dirname, path);
 
 async function run(generator: ChildProcess, job: Job): Promise<Reply> {
   generator.send({ id: 0, job } satisfies Order);

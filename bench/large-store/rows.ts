@@ -1,8 +1,8 @@
 /** The rows of `npm run bench -- large`. Each gets a new server, and a size of which 1 is the full one. None may take a wrong answer for a success. */
+import { join } from "node:path";
 import assert from "node:assert/strict";
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
-import { fileURLToPath } from "node:url";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { RangeRequestSchema } from "../../src/api/gen/etcd/rpc_pb.ts";
 import { Keys, keyOf } from "../common/keys.ts";
@@ -33,7 +33,7 @@ const loadMs = (size: number): number => Math.min(5000, 50_000 * size);
 const scaled = (count: number, size: number): number => Math.ceil(Math.round(count * size) / 100) * 100;
 
 /** A load has a process of its own, so that its work does not delay the polite client. */
-const forked = (script: string): ChildProcess => fork(fileURLToPath(new URL(script, import.meta.url)));
+const forked = (script: string): ChildProcess => fork(join(import.meta.dirname, script));
 
 async function reportOf<Report>(child: ChildProcess, order: Order | Reading): Promise<Report> {
   child.send(order);

@@ -3,9 +3,9 @@
  * ones. Throws where a system did not do what it was asked: a wrong answer is never a result.
  */
 
+import { join } from "node:path";
 import { type ChildProcess, fork } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import type { Servers } from "../../test/support/stores.ts";
 import { cpuMeter, cpuMicros, privateBytes, residentBytes, threadMicros } from "../../test/support/usage.ts";
 import type { Job, Order, Outcome, Reply } from "../common/load/job.ts";
@@ -53,7 +53,7 @@ const REST_MS = 15_000;
 const MANY_KEYS = 10_000;
 
 export class Contest {
-  private readonly generator: ChildProcess = fork(fileURLToPath(new URL("../common/load/generator.ts", import.meta.url)));
+  private readonly generator: ChildProcess = fork(join(import.meta.dirname, "../common/load/generator.ts"));
   private readonly pace: Pace;
   private readonly jobs = new Map<number, (reply: Reply) => void>();
   private jobsSent = 0;

@@ -1,9 +1,9 @@
-/** The TypeScript blocks of the client's pages, as programs. They must run as they are printed: only their types are removed. */
+/** The TypeScript blocks of the client's pages, as programs. They must run as they are printed. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { buildSync, transformSync } from "esbuild";
+import { buildSync } from "esbuild";
 import { ROOT, type RunResult, runProgram } from "../../support/processes.ts";
 
 const PAGES = ["docs/develop/client.md", "docs/develop/queue.md", "docs/etcd/etcd3.md"];
@@ -28,7 +28,7 @@ export class Examples {
 
   constructor() {
     const installed = join(this.folder, "node_modules", "synod");
-    buildSync({ entryPoints: [LIBRARY], outdir: installed, bundle: true, format: "esm", platform: "node", target: "node20" });
+    buildSync({ entryPoints: [LIBRARY], outdir: installed, bundle: true, format: "esm", platform: "node" });
     writeFileSync(join(installed, "package.json"), JSON.stringify({ type: "module", exports: { "./client": "./index.js" } }));
     for (const name of ["zod", "@types"]) {
       symlinkSync(join(ROOT, "node_modules", name), join(this.folder, "node_modules", name));
@@ -58,9 +58,8 @@ export class Examples {
   }
 
   private write(title: string, source: string): Example {
-    const stem = join(this.folder, title.replaceAll(/\W+/g, "-"));
-    writeFileSync(`${stem}.mts`, source, { flag: "wx" });
-    writeFileSync(`${stem}.mjs`, transformSync(source, { loader: "ts", target: "node20" }).code);
-    return { title, path: `${stem}.mjs`, prints: [...source.matchAll(/\/\/ → (.*\n)/g)].map(([, line]) => line).join("") };
+    const path = join(this.folder, `${title.replaceAll(/\W+/g, "-")}.mts`);
+    writeFileSync(path, source, { flag: "wx" });
+    return { title, path, prints: [...source.matchAll(/\/\/ → (.*\n)/g)].map(([, line]) => line).join("") };
   }
 }

@@ -1,10 +1,9 @@
 /** The texts that people read and write in this repository, for the tests of the house. Generated and built files are not among them. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 
 /** The folder of the repository. */
-export const root = fileURLToPath(new URL("../../..", import.meta.url));
+export const root = join(import.meta.dirname, "../../..");
 
 const FOLDERS = ["src", "console", "sim", "test", "bench", "docs", "bin", "scripts", "proto", "deploy"];
 

@@ -4,6 +4,8 @@ import { spawnSync } from "node:child_process";
 
 // scripts/test.js keeps the machine's own certificates from other tests. The registry may need them.
 process.env["NODE_EXTRA_CA_CERTS"] ??= process.env["TEST_EXTRA_CA_CERTS"] ?? "";
+// The runner's cache is for the sources. An installed package must find a place of its own.
+delete process.env["NODE_COMPILE_CACHE"];
 
 const RUN_MS_MAX = 300_000;
 /** How npm says that no registry can be reached. */

@@ -8,7 +8,6 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { fileURLToPath } from "node:url";
 import { UNSHARE, whyNoNamespaces } from "../../support/cut-network.ts";
 import { SYNOD } from "../../support/processes.ts";
 import { type Contender, Day } from "./day.ts";
@@ -16,7 +15,7 @@ import { BAD_DAYS, type BadDay } from "./days.ts";
 import { whyNoStrace } from "./faults.ts";
 import type { Outcome } from "./outcome.ts";
 
-const PROGRAM = fileURLToPath(import.meta.url);
+const PROGRAM = import.meta.filename;
 
 /** Synod as an operator starts it in place of etcd. Other tests turn the wait of a lone founder off; here the default counts. */
 export function synodUnder(

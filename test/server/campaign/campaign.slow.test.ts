@@ -8,7 +8,6 @@ import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { seedPrng } from "../../../src/base/prng.ts";
 import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
 import type { Operation } from "../../../src/tools/common/linearizability/operation.ts";
@@ -23,7 +22,7 @@ import { Windows } from "./windows.ts";
 
 useDefaultTimeouts();
 
-const MAIN = fileURLToPath(new URL("main.ts", import.meta.url));
+const MAIN = join(import.meta.dirname, "main.ts");
 const INTERRUPTED_MS = 30_000;
 
 /** Starts a campaign whose folder is made in `scratch`. */

@@ -11,14 +11,13 @@ import { once } from "node:events";
 import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { UNSHARE, whyNoNamespaces } from "../../support/cut-network.ts";
 import { fail, flagsOf, numberOf } from "../../support/flags.ts";
 import type { CampaignOptions, Outcome } from "./campaign.ts";
 import { summary, writePage } from "./report.ts";
 
-const RUN = fileURLToPath(new URL("run.ts", import.meta.url));
+const RUN = join(import.meta.dirname, "run.ts");
 const SERVERS_MAX = 9;
 
 const EXAMPLE =

@@ -3,10 +3,9 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { cpus, release } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import type { Outcome } from "./campaign.ts";
 
-const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
+const ROOT = join(import.meta.dirname, "../../..");
 
 function counts(of: Readonly<Record<string, number>>): string {
   const parts = Object.entries(of).map(([name, count]) => `${count} ${name}`);

@@ -7,7 +7,6 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { transformSync } from "esbuild";
 import { ending, freePorts, ROOT, runProgram, startProgram } from "../../support/processes.ts";
 import { until } from "../../support/wait.ts";
 
@@ -30,8 +29,8 @@ test("every program of the page is found", () => {
 for (const [, title = "", source = ""] of examples) {
   test(title, async (context) => {
     const cwd = project(context);
-    writeFileSync(join(cwd, "example.mjs"), transformSync(source, { loader: "ts", target: "node20" }).code);
-    const { status, stdout, stderr } = await runProgram(process.execPath, ["example.mjs"], { cwd });
+    writeFileSync(join(cwd, "example.mts"), source);
+    const { status, stdout, stderr } = await runProgram(process.execPath, ["example.mts"], { cwd });
     assert.deepEqual({ status, stderr }, { status: 0, stderr: "" }, stdout);
     const expected = source.match(/(?<=^\/\/ ).*/gm);
     if (expected !== null) {

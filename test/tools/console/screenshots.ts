@@ -6,14 +6,14 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { pathToFileURL } from "node:url";
 import type { Locator, Page } from "playwright-core";
 import { present } from "../../../src/base/assert.ts";
 import { ROOT } from "../../support/processes.ts";
 import { PATIENCE_MS, pause } from "../../support/wait.ts";
 import { withConsole, withPages } from "./browser.ts";
 
-const IMAGES = fileURLToPath(new URL("../../../docs/images", import.meta.url));
+const IMAGES = join(import.meta.dirname, "../../../docs/images");
 /** Sharp on screens of today, and still small. */
 const SCALE = 1.5;
 const QUALITY = 60;

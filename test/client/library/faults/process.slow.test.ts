@@ -3,9 +3,9 @@
  * The client as a guest in a process: it keeps it alive only while the program waits for something, leaves no rejection unhandled, and does
  * not leak. Each program runs in a process of its own, and has to end by itself with nothing on stderr.
  */
+import { join } from "node:path";
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { KINDS, lacks, Servers, testOnBoth } from "../../../support/stores.ts";
 import { useDefaultTimeouts } from "../../../support/timeouts.ts";
 import { pause } from "../../../support/wait.ts";
@@ -82,6 +82,6 @@ testOnBoth("a process with a client", {}, async (servers, t) => {
 test("10,000 watches, locks and clients, in turns on Synod and on etcd, leave nothing behind", { timeout: CHURN_MS }, async (t) => {
   const stores = await Promise.all(KINDS.filter((kind) => !lacks(kind)).map((kind) => Servers.start(kind)));
   t.after(() => Promise.all(stores.map((servers) => servers.close())));
-  const churn = fileURLToPath(new URL("churn.ts", import.meta.url));
+  const churn = join(import.meta.dirname, "churn.ts");
   t.diagnostic(await node(["--disable-warning=ExperimentalWarning", churn, ...stores.flatMap(({ endpoints }) => endpoints)], CHURN_MS));
 });
