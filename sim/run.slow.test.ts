@@ -12,7 +12,7 @@ import { range } from "./scenario/random.ts";
 import type { Scenario } from "./scenario/scenario.ts";
 import { drain } from "./testing/drain.ts";
 
-const STORMS = sized({ short: 20, full: 100 });
+const STORMS = sized({ short: 8, full: 100 });
 /** About four in five runs of `killedWhileCatchingUp` meet its case. */
 const CATCH_UP_RUNS = sized({ short: 4, full: 20 });
 /** The storms would prove nothing about a case that none of them met. */

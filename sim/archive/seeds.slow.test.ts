@@ -9,7 +9,7 @@ import { Stage } from "./stage.ts";
 
 const range = (first: number, last: number): readonly number[] => Array.from({ length: last - first + 1 }, (_, at) => first + at);
 /** In seed 49 a timeline expires, which is rare. */
-const FIXED = sized({ short: range(1, 4), full: [...range(1, 39), 49] });
+const FIXED = sized({ short: range(1, 2), full: [...range(1, 39), 49] });
 const SEEDS = [...(SEED > 1 ? range(SEED, SEED + 9) : []), ...FIXED];
 const ANSWERS = [
   "users same",

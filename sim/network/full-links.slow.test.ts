@@ -1,3 +1,4 @@
+// Only in a full run.
 /** Clusters with default settings on links that have a speed. Time is virtual, so rates and waits are the same in every run. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";

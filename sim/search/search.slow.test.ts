@@ -1,7 +1,8 @@
+// Only in a full run.
 /** The search: fixed seeds do no harm and reach what the manual names, a schedule repeats from its commands, and planted bugs are found. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { ONLY_IN_FULL, SEED } from "../../src/base/testing/run-settings.ts";
+import { SEED } from "../../src/base/testing/run-settings.ts";
 import type { Message } from "../../src/paxos/terms/message.ts";
 import { loadPlanter } from "../testing/planter.ts";
 import { Schedule } from "./schedule.ts";
@@ -52,7 +53,7 @@ test("search: the fixed seeds do no harm, reach every case, and repeat from thei
 });
 
 for (const bug of ["old-voters-decide", "joiner-follows-inform", "bare-round-unasked", "stop-ends-quorum"]) {
-  test(`search: fresh seeds find the harm of ${bug}`, { skip: ONLY_IN_FULL }, async () => {
+  test(`search: fresh seeds find the harm of ${bug}`, async () => {
     const planted = await (await loadPlanter()).plantedSimulator<typeof real>(bug, "sim/search/search.ts");
     let failure: real.Played | null = null;
     for (let seed = SEED; failure === null && seed < SEED + 70; seed++) {

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The scheduler of docs/develop/queue.md runs as three processes, while they and the servers are killed. */
 import assert from "node:assert/strict";
 import type { ChildProcess } from "node:child_process";

@@ -1,8 +1,8 @@
+// Only in a full run.
 /** The tutorial's five servers, at fail_rate 0.3, get SIGTERM together and in turn. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { sized } from "../../../src/base/testing/run-settings.ts";
 import { type Cluster, withCluster } from "../../support/cluster.ts";
 import { useDefaultTimeouts } from "../../support/timeouts.ts";
 
@@ -14,10 +14,10 @@ const APART_MS = 1000;
 
 test("five servers with min_voters 1 stop cleanly", async (t) => {
   await withCluster({ size: 5, settings: { fail_rate: 0.3, stable_ms: 200, min_voters: 1 } }, async (cluster) => {
-    for (const majority of sized({ short: [], full: [ALL.slice(2), ALL.slice(0, 3)] })) {
+    for (const majority of [ALL.slice(2), ALL.slice(0, 3)]) {
       await cluster.step(t, `after all were stopped together, servers ${majority} serve`, () => together(cluster, majority));
     }
-    for (const whom of sized({ short: ["coordinator"], full: ["coordinator", "follower"] })) {
+    for (const whom of ["coordinator", "follower"]) {
       await cluster.step(t, `a PUT succeeds after each stop of a ${whom}, and all restart with the data`, () => inTurn(cluster, whom));
     }
   });

@@ -2,6 +2,7 @@
 import { doesNotMatch, equal, match } from "node:assert/strict";
 import { networkInterfaces } from "node:os";
 import { describe, test } from "node:test";
+import { sized } from "../../../src/base/testing/run-settings.ts";
 import { buildOf, LAST_RELEASE } from "../../support/release.ts";
 import { Desk } from "../../tools/advice/desk.ts";
 
@@ -38,7 +39,7 @@ const write = (desk: Desk, script: string) => during(desk, script, "synodctl put
 const read = async (desk: Desk, script: string) => match(await during(desk, script, "synodctl get city"), /^city\nParis$/m);
 const refusal = (desk: Desk, script: string) => desk.fails(script.replace("synod server", "timeout 20 $&"));
 
-for (const layout of ["flat", "member"]) {
+for (const layout of sized({ short: ["flat"], full: ["flat", "member"] })) {
   describe(`with the layout ${layout}`, { concurrency: true }, () => {
     test("the paths in a file begin at that file, for the server and for a restore", async () => {
       await using desk = await deskWith(`data_layout: ${layout}`, "data_dir: data", "secret_file: secret", "log_file: log");

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Clients ask a real server for three times its buffer `connections`. Those that read get everything, and the server stays within its
  * memory. They use a Unix socket, whose buffers are small: those of TCP on one machine would take most of the answers.
@@ -9,8 +10,7 @@ import { readFileSync } from "node:fs";
 import { createConnection, createServer } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { sized } from "../../../src/base/testing/run-settings.ts";
-import { ROOT } from "../../support/processes.ts";
+import { SYNOD } from "../../support/processes.ts";
 import { Servers } from "../../support/stores.ts";
 import { pause, until, within } from "../../support/wait.ts";
 import { clear, DEMANDS, type Demand, GRPC_ONLY, watch } from "./demands.ts";
@@ -31,16 +31,6 @@ const linuxOnly = { skip: process.platform !== "linux" && "reads the server's me
 const PROTOCOLS = { gRPC: grpcReader, "JSON by HTTP/2": http2Reader, "JSON by HTTP/1": http1Reader, WebSocket: webSocketReader };
 type Row = readonly [protocol: keyof typeof PROTOCOLS, kind: keyof typeof DEMANDS, size: number, connections: number];
 
-/** Each of these fails on 0.7.0. */
-const SHORT: readonly Row[] = [
-  ["gRPC", "failed swap", 50_000, 1],
-  ["gRPC", "watch", 200_000, 1],
-  ["gRPC", "watch", 25_000, MANY],
-  ["JSON by HTTP/2", "resumed watch", 200_000, 1],
-  ["JSON by HTTP/1", "watch", 1_000_000, MANY],
-  ["WebSocket", "resumed watch", 200_000, MANY],
-];
-
 /** Whether the protocol can make such calls at once. */
 function isPossible([protocol, kind, , connections]: Row): boolean {
   if (kind === "watchers of one stream") {
@@ -52,7 +42,7 @@ function isPossible([protocol, kind, , connections]: Row): boolean {
   return protocol === "gRPC" || !GRPC_ONLY.includes(kind);
 }
 
-const FULL = Object.keys(PROTOCOLS)
+const ROWS = Object.keys(PROTOCOLS)
   .flatMap((protocol) => Object.keys(DEMANDS).map((kind) => [protocol, kind]))
   .flatMap((row) => [100, 1900, 5000, 25_000, 50_000, 200_000, 1_000_000].map((size) => [...row, size]))
   .flatMap((row) => [1, MANY].map((connections) => [...row, connections] as unknown as Row))
@@ -60,13 +50,7 @@ const FULL = Object.keys(PROTOCOLS)
 
 /** `path` is its Unix socket. The launcher fits the heap to the variable, as to a container. `SYNOD_PROGRAM` names another `bin/synod`. */
 async function start(t: TestContext, size: Size) {
-  const program = [
-    "env",
-    `SYNOD_MAX_MEMORY_BYTES=${size.memoryBytes}`,
-    "sh",
-    process.env["SYNOD_PROGRAM"] ?? join(ROOT, "bin/synod"),
-    "server",
-  ];
+  const program = ["env", `SYNOD_MAX_MEMORY_BYTES=${size.memoryBytes}`, process.env["SYNOD_PROGRAM"] ?? SYNOD, "server"];
   const servers = await Servers.create("Synod", { program });
   t.after(() => servers.close());
   const path = join(servers.cluster.folder, "s");
@@ -109,12 +93,11 @@ async function serve(readers: readonly Reader[], demand: Demand): Promise<void> 
   await within("all answers", Promise.all(answers.map((answer) => read(answer, demand))));
 }
 
-const rows = sized({ short: SHORT, full: FULL });
-for (const [protocol, kind] of new Map(rows.map((row) => [`${row[0]} ${row[1]}`, row])).values()) {
+for (const [protocol, kind] of new Map(ROWS.map((row) => [`${row[0]} ${row[1]}`, row])).values()) {
   test(`${kind} by ${protocol}: clients that read get three times the buffer`, linuxOnly, async (t) => {
     const server = await start(t, kind.startsWith("failed") ? WRITING : READING);
     const { servers, path, totalBytes } = server;
-    for (const [, , size, connections] of rows.filter((row) => row[0] === protocol && row[1] === kind)) {
+    for (const [, , size, connections] of ROWS.filter((row) => row[0] === protocol && row[1] === kind)) {
       await t.test(`of ${size} bytes, on ${connections === 1 ? "one connection" : "many connections"}`, async (row) => {
         const callsMax = protocol === "JSON by HTTP/1" || protocol === "WebSocket" ? connections : Number.POSITIVE_INFINITY;
         await clear(servers);

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * Whatever lasts must keep no slice of Node's pool of buffers, because one slice keeps all 64 KiB alive. Server and client run in this
  * process, which uses up a pool between any two things that it opens.

@@ -1,9 +1,9 @@
+// Only in a full run.
 /** Does what our messages say about members, the quorum, restores and access. Afterwards the trouble is gone, and no stranger gets in. */
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
 import { askHttp } from "../../support/http-ask.ts";
 import type { Running } from "../../support/running.ts";
 import { Desk } from "./desk.ts";
@@ -152,7 +152,7 @@ test("status lists a stopped server once after member update, at its new address
 });
 
 for (const [kind, tls] of Object.entries(SETTINGS)) {
-  test(`with ${kind}: the advice on members and on the quorum`, { skip: ONLY_IN_FULL }, async () => {
+  test(`with ${kind}: the advice on members and on the quorum`, async () => {
     await using desk = await Desk.create();
     desk.env["SYNOD_MIN_VOTERS"] = "1";
     const site = await new Site(desk, tls).found();
@@ -180,7 +180,7 @@ for (const [kind, tls] of Object.entries(SETTINGS)) {
     await site.isWell(1, 2, 3, 4);
   });
 
-  test(`with ${kind}: the advice on restores and recoveries`, { skip: ONLY_IN_FULL }, async () => {
+  test(`with ${kind}: the advice on restores and recoveries`, async () => {
     await using desk = await Desk.create();
     const site = await new Site(desk, tls).found();
     const revision = async () => JSON.parse(await desk.run("synod get k -w json")).header.revision;
@@ -211,7 +211,7 @@ for (const [kind, tls] of Object.entries(SETTINGS)) {
     equal(await revision(), 3002);
   });
 
-  test(`with ${kind}: the advice on users, rights and a fence`, { skip: ONLY_IN_FULL }, async () => {
+  test(`with ${kind}: the advice on users, rights and a fence`, async () => {
     await using desk = await Desk.create();
     const site = await new Site(desk, tls).found();
     const hintOf = async (line: string) => String(/try: (.*)/.exec(await desk.fails(line))?.[1]);
@@ -228,7 +228,7 @@ for (const [kind, tls] of Object.entries(SETTINGS)) {
   });
 }
 
-test("founders that leave a missing server out can add it with --join, and blame no list for that", { skip: ONLY_IN_FULL }, async () => {
+test("founders that leave a missing server out can add it with --join, and blame no list for that", async () => {
   await using desk = await Desk.create();
   const start = (number: number, more: string) => desk.start(`synod server --my-addr $C${number} --my-paxos $P${number} ${more}`);
   const first = start(1, "--replica $P1,$P2,$P3");
@@ -242,7 +242,7 @@ test("founders that leave a missing server out can add it with --join, and blame
   doesNotMatch(founder.output, /check both lists/);
 });
 
-test("up names what it has kept, and its prompt advises in its own words", { skip: ONLY_IN_FULL }, async () => {
+test("up names what it has kept, and its prompt advises in its own words", async () => {
   await using desk = await Desk.create();
   const up = `synod up 3 --paxos-port \${P1#*:}`;
   doesNotMatch(await desk.run(`echo EXIT | ${up} --port \${C1#*:} --quorum majority`), /Kept from/);
@@ -259,7 +259,7 @@ test("up names what it has kept, and its prompt advises in its own words", { ski
   }
 });
 
-test("the link of console has a name that --host-whitelist lists", { skip: ONLY_IN_FULL }, async () => {
+test("the link of console has a name that --host-whitelist lists", async () => {
   await using desk = await Desk.create();
   desk.start("etcd --listen-client-urls http://$C1 --listen-peer-urls http://$P1 --host-whitelist db.example");
   const [, host = ""] = await desk.shows("synod console", /^http:\/\/(db\.example:\d+)\//);

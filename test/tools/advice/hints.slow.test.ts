@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The hint that a command gives for each kind of failure, from real failures, and what `synod status` makes of a failed handshake. */
 import { deepEqual, doesNotMatch, match } from "node:assert/strict";
 import { once } from "node:events";
@@ -6,7 +7,6 @@ import { type AddressInfo, createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { createServer as createTlsServer, type TlsOptions } from "node:tls";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
 import { ROOT, SYNOD } from "../../support/processes.ts";
 import { Relay } from "../../support/relay.ts";
 import { buildOf, LAST_RELEASE } from "../../support/release.ts";
@@ -40,7 +40,7 @@ function plainServer(): Server {
   return createServer((socket) => socket.on("error", () => {}).once("data", () => socket.end("HTTP/1.1 400 Bad request\r\n\r\n")));
 }
 
-test("each failure to connect has its hint, also beside a server that is down", { skip: ONLY_IN_FULL }, async (context) => {
+test("each failure to connect has its hint, also beside a server that is down", async (context) => {
   await using desk = await Desk.create();
   const serving = (name: string, more: TlsOptions = {}): Promise<string> =>
     listening(context, createTlsServer({ cert: pem(name), key: pem(`${name}-key`), ...more }));
@@ -95,12 +95,12 @@ async function checkRefusals(program: string): Promise<void> {
 
 test("each refusal of a server has its hint", () => checkRefusals(SYNOD));
 
-test("each refusal of a server of the last release has the same hint", { skip: ONLY_IN_FULL }, async (context) => {
+test("each refusal of a server of the last release has the same hint", async (context) => {
   const { program, lack } = await buildOf(LAST_RELEASE);
   await (program === undefined ? context.skip(lack) : checkRefusals(`node ${program}`));
 });
 
-test("the hint of member update moves a server of 0.7.0", { skip: ONLY_IN_FULL }, async (context) => {
+test("the hint of member update moves a server of 0.7.0", async (context) => {
   const { program, lack } = await buildOf("2444eee6");
   if (program === undefined) {
     return context.skip(lack);

@@ -1,3 +1,4 @@
+// Only in a full run.
 /**
  * The archiver records an import and one delete of very many keys, and is restarted after each. Its extracts are then restored, and must
  * equal the store in all that the manual says they hold: keys, revisions, leases with keys, users, roles and authentication.
@@ -6,7 +7,6 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ONLY_IN_FULL, sized } from "../../../src/base/testing/run-settings.ts";
 import { ArchiverProcess } from "../../support/archiver.ts";
 import { etcdWithAllChecks } from "../../support/etcd.ts";
 import { fill } from "../../support/fill.ts";
@@ -16,7 +16,7 @@ import { restoring, runTool } from "../../support/snapshots.ts";
 import { CHEAP_LOGINS, KINDS, ROOT_PASSWORD, type Servers, withServers } from "../../support/stores.ts";
 import { until } from "../../support/wait.ts";
 
-const KEYS = sized({ short: 20_000, full: 500_000 });
+const KEYS = 500_000;
 const SHAPE = { keyBytes: 58, valueBytes: 100, putsAtOnce: 128 };
 const CHART_BYTES = 512 * 2 ** 20;
 const WAIT_MS = 180_000;
@@ -81,7 +81,7 @@ async function restoredStateOf({ kind, cluster }: Servers, url: string, revision
 }
 
 for (const kind of KINDS) {
-  const skip = kind === "etcd" && (ONLY_IN_FULL || (etcd === undefined && "etcd 3.5 is not installed"));
+  const skip = kind === "etcd" && etcd === undefined && "etcd 3.5 is not installed";
   const options = { ...CHEAP_LOGINS, ...(kind === "etcd" && { program: [etcd ?? ""] }) };
   test(`the archiver records an import and a delete of ${KEYS} keys on ${kind}`, { skip }, (t) =>
     withServers(kind, options, async (servers) => {

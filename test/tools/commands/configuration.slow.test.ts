@@ -1,3 +1,4 @@
+// Only in a full run.
 /** A folder that is kept equal to a file, by `synodctl import` and `export` on real servers of both stores. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { once } from "node:events";

@@ -1,6 +1,7 @@
 /** Each command that makes a copy, at a member that is cut off or starts alone, and with leased keys. A copy is right, or it fails. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
 import { Desk } from "../advice/desk.ts";
 
 /** Server `at` of a cluster whose members are `peers`. */
@@ -36,7 +37,7 @@ test("no command takes a stale copy from a member without a quorum, unless it is
   match(await desk.run("synod backup --verify good.db"), / 2 keys,/);
 });
 
-test("export, import and make-mirror make no leased key permanent, unless they are asked to", async () => {
+test("export, import and make-mirror make no leased key permanent, unless they are asked to", { skip: ONLY_IN_FULL }, async () => {
   await using desk = await Desk.create();
   desk.start(server(1, 1));
   desk.start(server(2, 2));
@@ -64,7 +65,7 @@ test("export, import and make-mirror make no leased key permanent, unless they a
   equal(mirror.output.match(/Keys with a lease are left out/g)?.length, 1);
 });
 
-test("a lease that ended after the archive's base stays ended in an extract", async () => {
+test("a lease that ended after the archive's base stays ended in an extract", { skip: ONLY_IN_FULL }, async () => {
   await using desk = await Desk.create();
   desk.start(server(1, 1));
   const [ended, keyless, living] = [await grant(desk), await grant(desk), await grant(desk)];

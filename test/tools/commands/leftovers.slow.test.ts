@@ -1,3 +1,4 @@
+// Only in a full run.
 /** What an operator gives to a command wins over the files that other clusters have left on the machine. */
 import { equal, match } from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";

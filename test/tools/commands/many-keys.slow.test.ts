@@ -1,8 +1,8 @@
+// Only in a full run.
 /** Commands on more keys than fit into one page of a read or one piece of output, against what was stored. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
 import { Caller } from "../../../src/client/calls/caller.ts";
 import type { RangeResponse } from "../../../src/client/wire/etcd.ts";
 import { readLevel } from "../../../src/tools/keys/browse.ts";
@@ -84,19 +84,19 @@ async function dryRun(prefix: string, object: object, heapMiB: number): Promise<
   return (await user.run(`import ${prefix} --dry-run`, { input: JSON.stringify(object), env })).stderr;
 }
 
-test("import keeps one copy of the keys that are stored already", { skip: ONLY_IN_FULL }, async () => {
+test("import keeps one copy of the keys that are stored already", async () => {
   const prefix = "long/".padEnd(LONG, "k");
   await store(prefix, documentOf(""));
   match(await dryRun(prefix, documentOf(""), 40), /^Dry run: 0 keys/);
 });
 
-test("import keeps the new and the old values, but not the text of its file as well", { skip: ONLY_IN_FULL }, async () => {
+test("import keeps the new and the old values, but not the text of its file as well", async () => {
   await store("quoted/", documentOf('"'.padEnd(LONG, "a")));
   const changed = { ...documentOf('"'.padEnd(LONG, "b")), plain: "a value without escapes" };
   match(await dryRun("quoted/", changed, 72), /^Dry run: 2,?401 keys/);
 });
 
-test("import needs no heap for the values that it replaces", { skip: ONLY_IN_FULL }, async () => {
+test("import needs no heap for the values that it replaces", async () => {
   await store("replaced/", documentOf("a".repeat(2 * LONG)));
   match(await dryRun("replaced/", documentOf("b"), 32), /^Dry run: 2,?400 keys/);
 });

@@ -2,6 +2,7 @@
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { readdirSync, renameSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
+import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
 import { Desk } from "../advice/desk.ts";
 
 const ALL_ANSWER = /^(?=(.*voter +yes){3}).*observer +yes/s;
@@ -51,7 +52,9 @@ test("a cluster that has grown from one server is restored under its usual files
   }
 });
 
-test("the status of a restore that has missed a server names each way out, and the restore can be given up", async () => {
+test("the status of a restore that has missed a server names each way out, and the restore can be given up", {
+  skip: ONLY_IN_FULL,
+}, async () => {
   await using desk = await Desk.create();
   for (const at of [1, 2, 3]) {
     await serve(desk, at, "replica: [$P1, $P2, $P3]");
@@ -97,7 +100,7 @@ test("the status of a restore that has missed a server names each way out, and t
   equal(await desk.repeat("synod get a"), "a\n2\n");
 });
 
-test("the revisions jump also after a backup under the write fence, and a drill needs no list", async () => {
+test("the revisions jump also after a backup under the write fence, and a drill needs no list", { skip: ONLY_IN_FULL }, async () => {
   await using desk = await Desk.create();
   await serve(desk, 2, "replica: $P2");
   await desk.repeat("synod put a 1 --endpoints $C2");

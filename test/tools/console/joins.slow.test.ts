@@ -1,3 +1,4 @@
+// Only in a full run.
 /** A page that stays open while a server joins, and while its own server is removed. */
 import { doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";

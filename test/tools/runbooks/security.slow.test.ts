@@ -1,9 +1,9 @@
+// Only in a full run.
 /** Every lasting command stays connected through the runbooks of docs/operate/security.md. The steps build on each other. */
 import { equal, match } from "node:assert/strict";
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
 import { SYNOD_SCRIPT, spawnProgram, synod } from "../../support/processes.ts";
 import { Running } from "../../support/running.ts";
 import type { Settings } from "../../support/server-process.ts";
@@ -131,7 +131,7 @@ test("the commands of a cluster with TLS", async (t) => {
   await fleet.start(waysOf(scene));
   await fleet.follow(t, "rotate the secret", () => rotateSecret(scene, next, [machine, servers]));
   await fleet.follow(t, "replace both CAs, and all certificates", () => replaceCas(scene, next, CAS, [machine, servers]));
-  await t.test("the other runbooks", { skip: ONLY_IN_FULL }, async (t) => {
+  await t.test("the other runbooks", async (t) => {
     const later = { ...scene, t };
     await renewCertificates(later, next);
     await breakFiles(later);
@@ -140,7 +140,7 @@ test("the commands of a cluster with TLS", async (t) => {
   });
 });
 
-test("the commands of a running cluster that gets TLS", { skip: ONLY_IN_FULL }, async (t) => {
+test("the commands of a running cluster that gets TLS", async (t) => {
   const files = await Files.make();
   await using site = await Site.start({ size: 1 });
   await using fleet = new Fleet(site);
@@ -154,7 +154,7 @@ test("the commands of a running cluster that gets TLS", { skip: ONLY_IN_FULL }, 
   await fleet.follow(t, "demand certificates, before the commands have one", demand, (name) => refused(name, /by TLS only/));
 });
 
-test("the commands of a running cluster that gets users", { skip: ONLY_IN_FULL }, async (t) => {
+test("the commands of a running cluster that gets users", async (t) => {
   await using site = await Site.start({ size: 1 });
   await using fleet = new Fleet(site);
   await fleet.start([
@@ -175,7 +175,7 @@ test("the commands of a running cluster that gets users", { skip: ONLY_IN_FULL }
   );
 });
 
-test("files that come from pipes are read once, and serve each new connection", { skip: ONLY_IN_FULL }, async () => {
+test("files that come from pipes are read once, and serve each new connection", async () => {
   const files = await Files.make();
   await using site = await Site.start({ size: 1, settings: files.serverSettings, tls: files.tls });
   const start = (flags: string): Running => {
@@ -191,7 +191,7 @@ test("files that come from pipes are read once, and serve each new connection", 
   }
 });
 
-test("a watch outlives an emptied key, and a short time in which its server has another CA", { skip: ONLY_IN_FULL }, async () => {
+test("a watch outlives an emptied key, and a short time in which its server has another CA", async () => {
   const [files, other] = await Promise.all([Files.make(), Files.make()]);
   const machine = new Files().take(["ca.crt", ...OF_USER], files);
   await using site = await Site.start({ size: 1, settings: files.serverSettings, tls: files.tls });
@@ -210,14 +210,14 @@ test("a watch outlives an emptied key, and a short time in which its server has 
   await watch.prints(/after/);
 });
 
-test("a client that has several secrets finds the right one in TLS 1.3", { skip: ONLY_IN_FULL }, async () => {
+test("a client that has several secrets finds the right one in TLS 1.3", async () => {
   const [files, other] = await Promise.all([Files.make(), Files.make()]);
   await using site = await Site.start({ size: 1, settings: { ...files.serverSettings, tls_min_version: "TLS1.3" }, tls: files.tls });
   await operate(site, [`--secret-file=${other.take(["secret"], other, files).pathOf("secret")}`], ["put news yes"]);
   equal(await site.db.get("news"), "yes");
 });
 
-test("a mirror that its destination refuses names the flags of the destination", { skip: ONLY_IN_FULL }, async () => {
+test("a mirror that its destination refuses names the flags of the destination", async () => {
   const [files, other] = await Promise.all([Files.make(), Files.make()]);
   await using site = await Site.start({ size: 1, settings: files.serverSettings, tls: files.tls });
   await site.db.put("app/news", "yes");

@@ -1,10 +1,10 @@
+// Only in a full run.
 /** Each command of the program's own list meets the troubles of a script. Nothing may be lost, and status 0 must be true. */
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdirSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
 import { commandsOf } from "../../../src/tools/common/frame/command.ts";
 import { SYNOD } from "../../../src/tools/programs/program.ts";
 import { askHttp } from "../../support/http-ask.ts";
@@ -13,14 +13,6 @@ import { User } from "../commands/user.ts";
 import { ROWS, type Row } from "./rows.ts";
 import { Script } from "./script.ts";
 
-/** The cases that fail with 0.6.0. Nearly every command fails the first two troubles there, from one cause each, so a few stand for all. */
-const IN_SHORT = [
-  /^(get|export): a full disk/,
-  /^(lock|watch|make-mirror|archive run): SIGHUP/,
-  /^(down|elect|status|console|config show|member \w+|upgrade finish|backup|(snapshot )?restore|check-history|certs): a closed pipe/,
-  /^(?!archive).*: no room/,
-  /^elect: (a second|SIGINT|SIGTERM)|^role get: (bytes|a second)/,
-];
 const UNSHARE = ["unshare", "--map-root-user", "--mount"];
 const LACKS_MOUNTS = spawnSync("env", [...UNSHARE, "mount", "-t", "tmpfs", "none", "/tmp"]).status !== 0 && "no mount namespaces here";
 const FILE_KIB_MAX = 2 ** 20;
@@ -30,7 +22,7 @@ const user = await User.create();
 await Promise.all(Array.from({ length: 400 }, (_, at) => user.db.put(`large/${at}`, "x".repeat(200))));
 const shared = new Script(user);
 await shared.output("synod backup backup; synod restore backup --to stopped --address 127.0.0.1:1");
-if (!ONLY_IN_FULL) {
+{
   using archiver = shared.start("exec synod archive run archive");
   await archiver.prints(/base/);
   await user.db.put("archived", "");
@@ -167,7 +159,7 @@ test("every command has a row, or a reason to have none", () => {
 for (const [name, row] of Object.entries(ROWS)) {
   for (const [trouble, { appliesTo, meet }] of Object.entries(TROUBLES)) {
     const title = `${name}: ${trouble}`;
-    if (typeof row !== "string" && appliesTo(row) && (!ONLY_IN_FULL || IN_SHORT.some((titles) => titles.test(title)))) {
+    if (typeof row !== "string" && appliesTo(row)) {
       test(title, { skip: trouble.startsWith("no room") && LACKS_MOUNTS }, async () => {
         const script = await prepare(name, row);
         await meet(script, `synod ${name} ${row.words ?? ""}`, row).finally(() => row.after && script.output(row.after));

@@ -89,7 +89,7 @@ for (const [name, tool, skip] of [
   );
 }
 
-test("revisions jump once: a restart and a member that joins go on from there", () =>
+test("revisions jump once: a restart and a member that joins go on from there", { skip: ONLY_IN_FULL }, () =>
   play("Synod", async (host) => {
     await withSnapshot(host);
     const jumped = await revisionAfter(host, "synod snapshot restore s.db --data-dir d");
@@ -98,9 +98,10 @@ test("revisions jump once: a restart and a member that joins go on from there", 
     await host.repeat("etcdctl member add n1 --peer-urls http://127.0.0.1:$P1");
     await host.serve(`etcd $N1 ${TWO} --initial-cluster-state existing --data-dir joined`);
     assert.deepEqual([await revisionOf(host, 0), await revisionOf(host, 1)], [jumped, jumped]);
-  }));
+  }),
+);
 
-test("each command obeys a bump of 0, and keeps the history", () =>
+test("each command obeys a bump of 0, and keeps the history", { skip: ONLY_IN_FULL }, () =>
   play("Synod", async (host) => {
     await withSnapshot(host);
     await host.run("mv d old");
@@ -112,7 +113,8 @@ test("each command obeys a bump of 0, and keeps the history", () =>
       assert.equal(await host.run(`etcdctl get city --rev ${SAVED - 1}; etcdctl get city --rev ${SAVED}`), "city\nParis\n");
       await host.stop("SIGKILL");
     }
-  }));
+  }),
+);
 
 test("etcdutl's directory takes its bump from that tool, or from the server's setting", { skip: LACKS_ETCD_35 }, () =>
   play("Synod", async (host) => {
@@ -130,7 +132,7 @@ test("etcdutl's directory takes its bump from that tool, or from the server's se
   }),
 );
 
-test("the exact mirror refuses a target that has jumped, and takes one that was restored as it advises", () =>
+test("the exact mirror refuses a target that has jumped, and takes one that was restored as it advises", { skip: ONLY_IN_FULL }, () =>
   play("Synod", async (host) => {
     await host.serve(START);
     await host.repeat("etcdctl put city Paris");
@@ -147,7 +149,8 @@ test("the exact mirror refuses a target that has jumped, and takes one that was 
     host.start(mirror);
     await host.run("etcdctl put city Rome");
     await host.repeat("ETCDCTL_ENDPOINTS=127.0.0.1:$C1 etcdctl get city", /Rome/);
-  }));
+  }),
+);
 
 test("no fencing token repeats after a file that was saved under the fence", () =>
   play("Synod", async (host) => {

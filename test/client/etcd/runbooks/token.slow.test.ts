@@ -43,7 +43,7 @@ for (const store of ["etcd", "Synod"] as const) {
 
 test(
   "a cluster that has stayed apart does so without its token too, and the last release opens its directory",
-  { skip: released.lack ?? false },
+  { skip: ONLY_IN_FULL || (released.lack ?? false) },
   () =>
     play("Synod", async (host) => {
       await startProd(host);

@@ -1,3 +1,4 @@
+// Only in a full run.
 /** The work queue on Synod and on etcd. The client's seeds run it under faults, and the cookbook's scheduler while processes are killed. */
 import { deepEqual, equal, fail, match, ok, rejects } from "node:assert/strict";
 import { once } from "node:events";
