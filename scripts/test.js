@@ -7,7 +7,7 @@
  *   npm test -- PATTERN     the files whose path contains PATTERN, slow ones too, whole
  *
  *   --short   fewer rounds and seeds, and without the tests that only a full run has: as in the gate of CI
- *   --node-apis, --moves   only that group of scripts/test/jobs.js, slow files too
+ *   --node-apis, --moves, --executable   only that group of scripts/test/jobs.js, slow files too
  *   --part=NAME   only that part of scripts/test/jobs.js
  *   --record  notes what each process costs in test/costs.json, for later runs; needs Linux
  *

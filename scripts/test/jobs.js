@@ -17,13 +17,16 @@ const NEEDS_OWN_PROCESS = /\bprocess\.(env\b[^\n;]*\] = |env, |chdir|exit|on\b|o
 /** These start real servers, and run after the tests that only compute. */
 const WITH_SERVERS = /^(test\/(?!release\/(house|package)\/)|src\/(tools\/(?!archive)|main\/(?!adapters)).*\.slow\.)/;
 
-/** The tests that `.ci/run` repeats with other versions, by the flag that chooses them. */
+/** The tests that `.ci/run` repeats with other programs, by the flag that chooses them. */
 export const GROUPS = {
   // What lies directly on Node's sockets, HTTP, TLS, files, threads, processes and loader.
   "--node-apis":
     /^(src\/(grpc\/|main\/(?!settings))|test\/\w+\/(archive\/bucket-proxy|commands\/exit|embedded\/guest|package\/compile-cache|cluster\/(json-gateway|tls-versions|up)\.))/,
   // What carries data or scripts over from etcd, or back.
   "--moves": /^test\/\w+\/(migrate\/|mirror\/|etcd\/(snapshot-file|fence|moved-session|runbooks\/(runbooks|flags|discovery))\.)/,
+  // The commands as users type them, with `up`, the console, WebSockets, S3, users and etcd's names. SYNOD_EXECUTABLE names the file.
+  "--executable":
+    /^test\/\w+\/(commands\/|scripting\/|advice\/|archive\/run\.|etcd\/runbooks\/runbooks\.|cluster\/(up|full-house|json-gateway|users)\.)/,
 };
 
 /** The parts of `.ci/run --full PART`. A file belongs to the first that matches. */

@@ -41,14 +41,11 @@ test("each file is in one job, and a slow one shares its process only if it test
   );
 });
 
-test("the groups that run with other versions have their tests, and not the simulator's", () => {
+test("the groups that run with other programs have their tests, and not the simulator's", () => {
   const groupsOf = (file: string): string[] =>
     Object.keys(GROUPS).filter((group) => testFiles({ tier: "all", patterns: [], isShort: false, group }).files.includes(file));
-  assert.deepEqual(["src/main/http/gateway.test.ts", "test/tools/migrate/manual.slow.test.ts", "sim/run.slow.test.ts"].map(groupsOf), [
-    ["--node-apis"],
-    ["--moves"],
-    [],
-  ]);
+  const files = ["src/main/http/gateway.test.ts", "test/tools/migrate/manual.slow.test.ts", "test/tools/commands/backup.slow.test.ts"];
+  assert.deepEqual([...files, "sim/run.slow.test.ts"].map(groupsOf), [["--node-apis"], ["--moves"], ["--executable"], []]);
 });
 
 test("no test lets fast-check take its seed from the clock", () => {

@@ -9,10 +9,9 @@ import { fc } from "../../../src/base/testing/fast-check.ts";
 import { bytes } from "../../../src/client/index.ts";
 import { bytesOf, quote, textOf } from "../../../src/terminal/output/text.ts";
 import { quoteWord } from "../../../src/tools/prompt/parse.ts";
-import { ROOT } from "../../support/processes.ts";
+import { SYNOD } from "../../support/processes.ts";
 import { User } from "./user.ts";
 
-const SYNOD = join(ROOT, "bin", "synod");
 const user = await User.create();
 const { folder, endpoints } = user.cluster;
 const skip = spawnSync("script", ["--version"]).status !== 0 && "script is not installed";

@@ -8,7 +8,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ending, freePorts, ROOT, SECRET, startProgram } from "../../support/processes.ts";
+import { ending, freePorts, SECRET, SYNOD, startProgram } from "../../support/processes.ts";
 import { until } from "../../support/wait.ts";
 
 const hasScript = spawnSync("script", ["--version"], { encoding: "utf8" }).stdout?.includes("util-linux") === true;
@@ -24,7 +24,7 @@ function isAlive(pid: number): boolean {
 test("closing the terminal stops the servers of synod up", { skip: hasScript ? false : "needs script of util-linux" }, async () => {
   const folder = mkdtempSync(join(tmpdir(), "synod-terminal-"));
   const [port, , paxosPort] = await freePorts(4);
-  const command = `SYNOD_SECRET=${SECRET} '${join(ROOT, "bin", "synod")}' up 2 --data-dir '${folder}/data' --port ${port} --paxos-port ${paxosPort}`;
+  const command = `SYNOD_SECRET=${SECRET} '${SYNOD}' up 2 --data-dir '${folder}/data' --port ${port} --paxos-port ${paxosPort}`;
   const terminal = startProgram("script", ["--quiet", "--command", command, "/dev/null"]);
   try {
     let shown = "";
@@ -54,7 +54,7 @@ test("closing the terminal stops synod server", { skip: hasScript ? false : "nee
   const terminal = startProgram("script", [
     "--quiet",
     "--command",
-    `echo $$; SYNOD_SECRET=${SECRET} exec '${join(ROOT, "bin", "synod")}' server ${settings}`,
+    `echo $$; SYNOD_SECRET=${SECRET} exec '${SYNOD}' server ${settings}`,
     "/dev/null",
   ]);
   try {
