@@ -1,6 +1,7 @@
 /** `npm run bench`, `npm run check` and `npm run release`: builds, and runs the program that the first word names. The other words are its own. */
-import { join } from "node:path";
+
 import { spawnSync } from "node:child_process";
+import { join } from "node:path";
 
 /** The file and the purpose of each program. The one named "" runs if no name is given. */
 const PROGRAMS = {

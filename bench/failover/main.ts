@@ -3,7 +3,7 @@
  * where a write failed or was lost. `-- --write` replaces the README's picture.
  */
 import { writeFileSync } from "node:fs";
-import { relative, resolve, join } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { draw } from "./picture.ts";
 import { runExperiment } from "./run.ts";
 import { headline, sparkline, summarize } from "./summary.ts";

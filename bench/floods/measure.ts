@@ -2,9 +2,10 @@
  * `npm run bench -- --floods`: runs each attack of attacks.ts against the coordinator of a new cluster, while a normal client writes.
  * Reports the coordinator's memory and that client's results, next to etcd's if it is installed.
  */
-import { join } from "node:path";
+
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
+import { join } from "node:path";
 import { ending } from "../../test/support/processes.ts";
 import { residentBytes } from "../../test/support/usage.ts";
 import type { Job, Order, Reply } from "../common/load/job.ts";

@@ -1,8 +1,9 @@
 /** The rows of `npm run bench -- large`. Each gets a new server, and a size of which 1 is the full one. None may take a wrong answer for a success. */
-import { join } from "node:path";
+
 import assert from "node:assert/strict";
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
+import { join } from "node:path";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { RangeRequestSchema } from "../../src/api/gen/etcd/rpc_pb.ts";
 import { Keys, keyOf } from "../common/keys.ts";

@@ -3,8 +3,8 @@
  * ones. Throws where a system did not do what it was asked: a wrong answer is never a result.
  */
 
-import { join } from "node:path";
 import { type ChildProcess, fork } from "node:child_process";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Servers } from "../../test/support/stores.ts";
 import { cpuMeter, cpuMicros, privateBytes, residentBytes, threadMicros } from "../../test/support/usage.ts";

@@ -19,7 +19,7 @@ const EXEMPT: Readonly<Record<string, readonly string[]>> = {
   "the package's own files": [
     "src/main/http/web-files.ts",
     "src/main/package.ts",
-    "src/tools/programs/loader.ts",
+    "src/tools/launcher/loader.ts",
     "src/tools/programs/synodctl.ts",
   ],
   "it checks the size first": ["src/tools/archive/bucket/directory.ts"],

@@ -1,6 +1,7 @@
 /** An embedded server leaves its process alone. Runs guest.ts under Node's permission model, which forbids it to write any file. */
-import { join } from "node:path";
+
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { test } from "node:test";
 import { runProgram } from "../../support/processes.ts";
 

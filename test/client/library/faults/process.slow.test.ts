@@ -3,8 +3,9 @@
  * The client as a guest in a process: it keeps it alive only while the program waits for something, leaves no rejection unhandled, and does
  * not leak. Each program runs in a process of its own, and has to end by itself with nothing on stderr.
  */
-import { join } from "node:path";
+
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { test } from "node:test";
 import { KINDS, lacks, Servers, testOnBoth } from "../../../support/stores.ts";
 import { useDefaultTimeouts } from "../../../support/timeouts.ts";
