@@ -1,13 +1,14 @@
 /**
- * `npm run release -- VERSION`: sets the version wherever it stands, and packs both packages into dist/release. It commits, tags and
- * publishes nothing. After a failure the sources are as before.
+ * `npm run release`: packs the archive for this machine, both npm packages and their checksums into dist/release.
+ * `npm run release -- VERSION` first sets the version wherever it stands. It commits, tags and publishes nothing. After a failure the
+ * sources are as before.
  */
 import { spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { basename, join } from "node:path";
+import { packArchive } from "./release/archive.ts";
+import { changelogOf, fail, packageNames, ROOT, readManifest, writeChecksums } from "./release/files.ts";
 
-const root = fileURLToPath(new URL("..", import.meta.url));
 const OUTPUT = "dist/release";
 const MANIFEST = /(?<="name": "synod(-client)?",\s+"version": ")[^"]+/g;
 const IMAGE_TAG = /(?<=YOUR_REGISTRY\/synod(\/etcd)?:|imageTag: )\d+\.\d+\.\d+/g;
@@ -21,21 +22,15 @@ const PLACES = {
   "docs/etcd/migration.md": IMAGE_TAG,
 };
 
-const read = (path) => readFileSync(join(root, path), "utf8");
-const git = (...words) => spawnSync("git", words, { cwd: root, encoding: "utf8" });
+const read = (path) => readFileSync(join(ROOT, path), "utf8");
+const git = (...words) => spawnSync("git", words, { cwd: ROOT, encoding: "utf8" });
 const isBefore = (version, other) => version.localeCompare(other, "en", { numeric: true }) < 0;
 
-function fail(message, remedy) {
-  console.error(`Error: ${message}\ntry: ${remedy}`);
-  process.exit(1);
-}
-
 function readVersion(words) {
-  const current = JSON.parse(read("package.json")).version;
+  const current = readManifest().version;
   const [version] = words;
   if (words.length !== 1 || !/^(0|[1-9]\d{0,8})(\.(0|[1-9]\d{0,8})){2}$/.test(version)) {
-    const given = words.length === 0 ? "the version is missing" : `"${words.join(" ")}" is not a version`;
-    fail(`${given}: it is three numbers, and is now ${current}`, "npm run release -- MAJOR.MINOR.PATCH");
+    fail(`"${words.join(" ")}" is not a version: it is three numbers, and is now ${current}`, "npm run release -- MAJOR.MINOR.PATCH");
   }
   if (isBefore(version, current)) {
     fail(`${version} is before the current version`, `${current} or a later one`);
@@ -54,7 +49,7 @@ function checkRepository(version) {
   if (git("tag", "--list", `v${version}`).stdout !== "") {
     fail(`${version} is released: the tag v${version} exists`, "a later version");
   }
-  if (!read("CHANGELOG.md").includes(`\n## ${version}\n`)) {
+  if (!changelogOf(version)) {
     fail(`CHANGELOG.md has no section "## ${version}"`, "write it, and commit it");
   }
   const later = read("src/base/levels.ts")
@@ -65,25 +60,49 @@ function checkRepository(version) {
   }
 }
 
-function pack() {
-  rmSync(join(root, OUTPUT), { recursive: true, force: true });
-  mkdirSync(join(root, OUTPUT), { recursive: true });
-  const words = ["pack", "--loglevel=error", "--dry-run=false", "--ignore-scripts=false", "--pack-destination", OUTPUT];
-  return spawnSync("npm", [...words, ".", "./packages/client"], { cwd: root, stdio: ["ignore", "ignore", "inherit"] }).status === 0;
+/** Runs a program that reports its own errors. */
+function run(program, ...words) {
+  if (spawnSync(program, words, { cwd: ROOT, stdio: ["ignore", "ignore", "inherit"] }).status !== 0) {
+    fail(`${basename(program)} ${words[0]} failed`, "the same command, once the error above is fixed");
+  }
 }
 
-const version = readVersion(process.argv.slice(2));
-checkRepository(version);
-const before = Object.keys(PLACES).map((path) => [path, read(path)]);
-for (const [path, text] of before) {
-  writeFileSync(join(root, path), text.replace(PLACES[path], version));
-}
-if (!pack()) {
-  for (const [path, text] of before) {
-    writeFileSync(join(root, path), text);
+function pack() {
+  const folder = join(ROOT, OUTPUT);
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder, { recursive: true });
+  const paths = packageNames(readManifest().version).map((name) => join(folder, name));
+  if (process.platform === "linux") {
+    run(process.execPath, "scripts/prepare.js", "--executable");
+    paths.unshift(packArchive(folder));
+  } else {
+    console.error("The archive is left out: it can be built only on Linux.");
   }
-  fail("npm pack failed, so the version is not changed", "npm run build, which shows the reason");
+  const flags = ["--loglevel=error", "--dry-run=false", "--ignore-scripts=false", "--pack-destination", OUTPUT];
+  run("npm", "pack", ...flags, ".", "./packages/client");
+  paths.push(writeChecksums(folder, paths));
+  console.log(`Packed, but not published:\n${paths.map((path) => `  ${OUTPUT}/${basename(path)}`).join("\n")}`);
 }
-const isChanged = before.some(([path, text]) => read(path) !== text);
-console.log(`Packed ${OUTPUT}/synod-${version}.tgz and ${OUTPUT}/synod-client-${version}.tgz. Nothing is published. Next:`);
-console.log(`${isChanged ? `  git commit --all --message "release: ${version}"\n` : ""}  git tag v${version}`);
+
+function packAs(version) {
+  checkRepository(version);
+  const before = Object.keys(PLACES).map((path) => [path, read(path)]);
+  process.on("exit", (status) => {
+    for (const [path, text] of status === 0 ? [] : before) {
+      writeFileSync(join(ROOT, path), text);
+    }
+  });
+  for (const [path, text] of before) {
+    writeFileSync(join(ROOT, path), text.replace(PLACES[path], version));
+  }
+  pack();
+  const isChanged = before.some(([path, text]) => read(path) !== text);
+  console.log(`Next:\n${isChanged ? `  git commit --all --message "release: ${version}"\n` : ""}  git tag v${version}`);
+}
+
+const words = process.argv.slice(2);
+if (words.length === 0) {
+  pack();
+} else {
+  packAs(readVersion(words));
+}

@@ -33,7 +33,7 @@ const PROGRAMS = {
     chart: ["test/release/deploy/controllers.ts", "the chart under Kubernetes' controllers"],
   },
   release: {
-    "": ["scripts/release.js", "with a version, such as 1.2.3: set it and pack both packages"],
+    "": ["scripts/release.js", "pack the archive and both packages; with a version, such as 1.2.3, set it first"],
     samples: ["test/release/make-samples.ts", "record the data that a commit writes"],
     torn: ["test/release/make-torn-sample.ts", "record files of 0.2.0 with a wrong state hash"],
     archive: ["test/release/make-archive-sample.ts", "record the archive that a commit writes"],
@@ -59,7 +59,7 @@ if (name === "help" || (name === "" && words.includes("--help"))) {
 
 const [file] = programs[name];
 const pathOf = (relative) => join(import.meta.dirname, `../${relative}`);
-if (file.endsWith(".ts") && spawnSync(process.execPath, [pathOf("scripts/prepare.js"), "--all"], { stdio: "inherit" }).status !== 0) {
+if (spawnSync(process.execPath, [pathOf("scripts/prepare.js"), "--all"], { stdio: "inherit" }).status !== 0) {
   process.exit(1);
 }
 // In this process, so that the program gets the signals and sets the exit status.

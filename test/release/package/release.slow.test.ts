@@ -1,7 +1,7 @@
 // Only in a full run.
 /** `npm run release`, on a copy of the working tree. */
 import assert from "node:assert/strict";
-import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -10,9 +10,12 @@ import { commitAll, copyCheckout } from "./checkout.ts";
 import { run } from "./npm.ts";
 
 const NEXT = "98.76.54";
+const ARCHIVE = `synod-${NEXT}-linux-${process.arch}.tar.gz`;
+const NAMES = [ARCHIVE, `synod-${NEXT}.tgz`, `synod-client-${NEXT}.tgz`];
 const CURRENT: string = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")).version;
+const skip = (!existsSync(join(ROOT, ".git")) && "this is not a git checkout") || (process.platform !== "linux" && "this is not Linux");
 
-test("a release sets the version and packs", { skip: !existsSync(join(ROOT, ".git")) && "this is not a git checkout" }, async (t) => {
+test("a release sets the version and packs", { skip }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "synod-release-"));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const copy = copyCheckout(folder);
@@ -28,13 +31,12 @@ test("a release sets the version and packs", { skip: !existsSync(join(ROOT, ".gi
   }
 
   await t.test("it refuses bad input and a tree that is not ready, and changes nothing", async () => {
-    await refuses([], /is missing/);
     for (const words of [["v1.2.3"], ["1.2"], ["1.02.3"], [NEXT, "--publish"]]) {
       await refuses(words, /is not a version/);
     }
     await refuses(["0.0.9"], /before the current/);
     await refuses([NEXT], /no section "## 98.76.54"/);
-    appendFileSync(join(copy, "CHANGELOG.md"), `\n## ${NEXT}\n`);
+    appendFileSync(join(copy, "CHANGELOG.md"), `\n## ${NEXT}\nSome changes.\n`);
     await refuses([NEXT], /not committed:\n M CHANGELOG.md/);
     commitAll(copy);
     run(copy, "git", "-c", "tag.gpgSign=false", "tag", `v${CURRENT}`);
@@ -42,7 +44,7 @@ test("a release sets the version and packs", { skip: !existsSync(join(ROOT, ".gi
   });
 
   await t.test("a failed build leaves the old version", async () => {
-    const path = join(copy, "src/tools/programs/synod.ts");
+    const path = join(copy, "scripts/declare.js");
     const source = readFileSync(path);
     writeFileSync(path, "(");
     commitAll(copy);
@@ -51,7 +53,7 @@ test("a release sets the version and packs", { skip: !existsSync(join(ROOT, ".gi
     commitAll(copy);
   });
 
-  await t.test("both packages and the chart have the new version, and the tag is left to its user", async () => {
+  await t.test("the archive, both packages and the chart have the new version, and the tag is left to its user", async () => {
     const { status, stdout, stderr } = await release(NEXT);
     assert.equal(status, 0, stderr);
     assert.match(stdout, new RegExp(`git commit .*\\n {2}git tag v${NEXT}\\n$`));
@@ -59,6 +61,11 @@ test("a release sets the version and packs", { skip: !existsSync(join(ROOT, ".gi
     const places = run(copy, "git", "grep", "--count", "--fixed-strings", NEXT, "--", "package*.json", "deploy");
     assert.equal(places, "deploy/chart/Chart.yaml:2\npackage-lock.json:2\npackage.json:1\npackages/client/package.json:1\n");
     assert.doesNotMatch(run(copy, "git", "grep", "-E", "YOUR_REGISTRY/|imageTag:", "--", "docs"), new RegExp(`: ?${CURRENT}`));
+    const packed = join(copy, "dist/release");
+    assert.equal(run(packed, "sha256sum", "--check", "SHA256SUMS"), NAMES.map((name) => `${name}: OK\n`).join(""));
+    run(packed, "tar", "-xzf", ARCHIVE);
+    assert.match(run(packed, "bin/synod", "--version"), new RegExp(NEXT));
+    assert.match(readFileSync(join(packed, "share/synod/deploy/chart/Chart.yaml"), "utf8"), new RegExp(NEXT));
     for (const [name, program] of [
       ["synod", "synod"],
       ["synod-client", "synodctl"],
@@ -66,5 +73,13 @@ test("a release sets the version and packs", { skip: !existsSync(join(ROOT, ".gi
       run(copy, "tar", "-xzf", `dist/release/${name}-${NEXT}.tgz`, "-C", "dist/release");
       assert.match(run(copy, `dist/release/package/bin/${program}`, "--version"), new RegExp(NEXT));
     }
+  });
+
+  await t.test("without a version it packs the tree as it is, also without git", async () => {
+    rmSync(join(copy, ".git"), { recursive: true });
+    const { status, stdout, stderr } = await release();
+    assert.equal(status, 0, stderr);
+    assert.doesNotMatch(stdout, /git/);
+    assert.deepEqual(readdirSync(join(copy, "dist/release")).sort(), [...NAMES, "SHA256SUMS"].sort());
   });
 });
