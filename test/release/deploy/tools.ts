@@ -12,6 +12,9 @@ export const BACKUP_ALERTS = join(DEPLOY, "backup-alerts.yaml");
 
 const SOURCES = {
   buildah: "Debian: buildah",
+  skopeo: "Debian: skopeo",
+  "docker-registry": "Debian: docker-registry",
+  gh: "Debian: gh",
   mmdebstrap: "Debian: mmdebstrap",
   catatonit: "Debian: catatonit",
   podman: "Debian: podman",

@@ -1,10 +1,11 @@
-/** The scripts `bench`, `check` and `release`, without running their programs, and the hosted workflow. */
+/** The scripts `bench`, `check` and `release`, without running their programs, and the hosted workflows. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { ROOT, runProgram } from "../../support/processes.ts";
+import { VERSION } from "./instructions.ts";
 
 const RUN = join(ROOT, "scripts/run.js");
 const LACKS_ACTIONLINT = spawnSync("actionlint", ["-version"]).status !== 0 && "actionlint is NOT INSTALLED (conda-forge has it)";
@@ -32,7 +33,19 @@ test("a Node that is older than `engines` asks for gets one sentence in place of
   assert.deepEqual([status, stderr], [1, `Error: Synod needs Node.js ${least} or newer, but this is ${least - 1}.9.0.\n`]);
 });
 
-test("actionlint accepts the workflow", { skip: LACKS_ACTIONLINT }, async () => {
-  const { status, stdout, stderr } = await runProgram("actionlint", [".github/workflows/ci.yml"], { cwd: ROOT });
+test("a release's tag must name the version", async () => {
+  const check = (tag: string) => runProgram(process.execPath, [join(ROOT, "scripts/release/check-tag.ts"), tag]);
+  assert.equal((await check(`v${VERSION}`)).status, 0);
+  for (const tag of [VERSION, `v${VERSION}1`, ""]) {
+    const { status, stderr } = await check(tag);
+    assert.equal(status, 1);
+    assert.match(stderr, /^Error: the tag is .*, but the version is .*\ntry: /);
+  }
+});
+
+test("actionlint accepts the workflows", { skip: LACKS_ACTIONLINT }, async () => {
+  const { status, stdout, stderr } = await runProgram("actionlint", [".github/workflows/ci.yml", ".github/workflows/release.yml"], {
+    cwd: ROOT,
+  });
   assert.equal(status, 0, stdout + stderr);
 });
