@@ -1,6 +1,6 @@
 /**
- * Machines with a running systemd and an installed package: containers of systemd-nspawn, each on an overlay of this machine's root. They
- * change only their overlay, which is in memory. Only in a `networkTest`.
+ * Machines with a running systemd: containers of systemd-nspawn, each on an overlay of this machine's root. They change only their
+ * overlay, which is in memory. Only in a `networkTest`.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -9,7 +9,6 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { CutNetwork } from "../../support/cut-network.ts";
 import { Host, type Variables } from "../../support/host.ts";
-import { ROOT } from "../../support/processes.ts";
 import { until } from "../../support/wait.ts";
 import { cgroupsNamed, removeCgroup } from "./sandbox.ts";
 
@@ -19,31 +18,38 @@ const PATH = "/usr/local/bin:/usr/sbin:/usr/bin";
 /** The signal on which systemd halts without stopping any service: SIGRTMIN+13. */
 const HALT_AT_ONCE = 47;
 
-/** What `npm install -g` leaves, with this Node.js and npm. npm itself would ask a registry for the dependency. */
-const INSTALL = `
-  mkdir -p ${SCRATCH}/installed/usr/local/{bin,lib/node_modules/synod/node_modules}
-  cd ${SCRATCH}/installed/usr/local
-  tar -xzf "${SCRATCH}/$(npm pack --silent --ignore-scripts --pack-destination ${SCRATCH} "$ROOT")" --strip-components 1 -C lib/node_modules/synod
-  cp -rL "$ROOT/node_modules/ws" lib/node_modules/synod/node_modules/
-  ln -s ../lib/node_modules/synod/bin/synod bin/synod
-  ln -s "$(realpath "$(command -v npm)")" bin/npm
-  cp "$NODE" bin/node`;
+/** Files that a test puts here are on every machine, at the same path. */
+export const DOWNLOADS = `${SCRATCH}/downloads`;
 
-/** Runs in the machine's folder. No service of this machine is to start there. */
+/** The machines have no logins and no mirror. They have this machine's packages, whose services `apt-get` would start. */
+export const STAND_INS = `
+  scp() { local to=\${!#}; to=\${to#root@}; cp "\${@:1:$#-1}" "/mnt/\${to/:/}"; }
+  apt-get() { shift; dpkg --status "$@" >/dev/null; [[ $1 = lib* ]] || systemctl start "$@"; }
+`;
+
+/** Runs in the machine's folder. No service of this machine is to start there, and neither its Node.js nor its Synod is found. */
 const MOUNT = `
   mkdir root upper work
-  mount -t overlay -o lowerdir=${SCRATCH}/installed:/,upperdir=upper,workdir=work none root
+  mount -t overlay -o lowerdir=/,upperdir=upper,workdir=work none root
   rm -rf root/etc/systemd/system/* root/etc/rc?.d/* root/etc/fstab root/etc/machine-id root/var/lib/prometheus/metrics2/*
+  rm -f root/usr/{,local/}bin/{node,npm,synod,synodctl}
   systemd-id128 new > root/etc/machine-id
   mkdir root/srv/operator`;
 
+/** Follows MOUNT: the Node.js and the npm that run the test. */
+const ADD_NODE = `
+  cp '${process.execPath}' root/usr/local/bin/node
+  ln -s "$(realpath "$(command -v npm)")" root/usr/local/bin/npm`;
+
 export class Machines implements AsyncDisposable {
   private readonly network: CutNetwork;
+  private readonly hasNode: boolean;
   private readonly endings: Array<() => Promise<void>> = [];
 
-  constructor(size: number) {
+  constructor(size: number, { hasNode = false } = {}) {
     this.network = new CutNetwork(size, "10.0.0");
-    execFileSync("bash", ["-ec", INSTALL], { env: { ...process.env, ROOT, NODE: process.execPath } });
+    this.hasNode = hasNode;
+    mkdirSync(DOWNLOADS, { recursive: true });
   }
 
   /** The files of each machine in `reaches` are below /mnt/ADDRESS. Root's commands run in the host's folder. */
@@ -51,9 +57,14 @@ export class Machines implements AsyncDisposable {
     const address = this.network.addressOf(index);
     const folder = join(SCRATCH, address);
     mkdirSync(folder);
-    execFileSync("sh", ["-ec", MOUNT], { cwd: folder });
+    execFileSync("bash", ["-ec", MOUNT + (this.hasNode ? ADD_NODE : "")], { cwd: folder });
     const binds = reaches.map((other) => `--bind=${SCRATCH}/${other.address}/root:/mnt/${other.address}`);
-    const init = await this.startInit(index, [`--directory=${folder}/root`, `--machine=machine${index}`, ...binds]);
+    const init = await this.startInit(index, [
+      `--directory=${folder}/root`,
+      `--machine=machine${index}`,
+      `--bind-ro=${DOWNLOADS}`,
+      ...binds,
+    ]);
     const shell = (script: string, variables: Variables): readonly string[] => {
       const pairs = Object.entries(variables).map((pair) => pair.join("="));
       return ["nsenter", "--all", `--target=${init}`, "env", "-i", "--chdir=/srv/operator", ...pairs, "bash", "--norc", "-ec", script];

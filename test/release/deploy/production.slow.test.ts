@@ -1,27 +1,27 @@
 // Only in a full run.
 /**
  * The page on production, and the restore of the page on backups, from their text: as root on four machines with systemd, Prometheus and
- * the packed package. Only `scp` and `apt-get` have stand-ins, because the machines have no logins and no mirror.
+ * the archive, but no Node.js. Only `scp` and `apt-get` have stand-ins.
  */
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import type { Host } from "../../support/host.ts";
 import { networkTest } from "../../support/own-network.ts";
+import { ROOT } from "../../support/processes.ts";
 import { until } from "../../support/wait.ts";
 import { blockWith, filled, Manual } from "../../tools/drills/pages.ts";
-import { Machines } from "./machines.ts";
+import { buildArchive, SHOWN_NAME } from "../executable/archive.ts";
+import { DOWNLOADS, Machines, STAND_INS } from "./machines.ts";
 import { missing } from "./tools.ts";
 
 const DRILL_MS = 600_000;
-const STAND_INS = `
-  scp() { local to=\${!#}; to=\${to#root@}; cp "\${@:1:$#-1}" "/mnt/\${to/:/}"; }
-  apt-get() { shift; systemctl start "$@"; }
-`;
 const AS_SHOP = "--cert synod-certs/user-shop.crt --key synod-certs/user-shop.key";
 const BACKUPS = "/var/lib/synod-backup";
 
 const manual = new Manual("deploy");
 
-type Site = { readonly servers: readonly Host[]; readonly operator: Host };
+type Site = { readonly servers: readonly Host[]; readonly operator: Host; readonly archive: string };
 
 async function awaitHealthy(operator: Host): Promise<void> {
   doesNotMatch(await operator.repeat("synod status", /^healthy: 3 of 3 servers answer/m), /warning/i);
@@ -36,8 +36,9 @@ async function awaitSeries(operator: Host, query: string, label: string, values:
   });
 }
 
-async function startCluster({ servers, operator }: Site): Promise<void> {
-  await Promise.all([...servers, operator].map((host) => host.run(manual.block("account"))));
+async function startCluster({ servers, operator, archive }: Site): Promise<void> {
+  const install = STAND_INS + filled(manual.block("account"), { [SHOWN_NAME]: archive });
+  await Promise.all([...servers, operator].map((host) => host.run(install)));
   await operator.run(STAND_INS + manual.block("certificates"));
   for (const server of servers) {
     await server.run(filled(manual.block("server"), { "ip=10.0.0.1": `ip=${server.address}` }));
@@ -105,14 +106,29 @@ async function loseDisk({ servers: [first, second], operator }: Site): Promise<v
   );
 }
 
+/** Two mistakes end a server before any of its code runs, so the page on troubleshooting quotes what the log then has. */
+async function failToStart({ servers: [server] }: Site): Promise<void> {
+  const mistakes = {
+    "`MemoryDenyWriteExecute=no`": "sed -i '/^User=/a MemoryDenyWriteExecute=yes' /etc/systemd/system/synod.service",
+    "`libatomic1`": "rm /usr/lib/*/libatomic.so.1",
+  };
+  const rows = readFileSync(join(ROOT, "docs/operate/troubleshooting.md"), "utf8").split("\n");
+  for (const [remedy, mistake] of Object.entries(mistakes)) {
+    const [, symptom = "no row"] = rows.find((row) => row.includes(remedy))?.split("`") ?? [];
+    await server?.run(`${mistake}; systemctl daemon-reload; ! systemctl restart synod`);
+    await server?.repeat(`journalctl -u synod | grep -F '${symptom}'`);
+  }
+}
+
 const skip = missing("systemd-nspawn") || missing("promtool") || missing("prometheus-node-exporter");
 
 await networkTest(import.meta.url, "from certificates to a restored cluster, under systemd", { timeout: DRILL_MS, skip }, async () => {
   await using machines = new Machines(4);
+  const archive = await buildArchive(DOWNLOADS);
   const servers = await Promise.all([0, 1, 2].map((index) => machines.boot(index)));
-  const site = { servers, operator: await machines.boot(3, servers) };
+  const site = { servers, operator: await machines.boot(3, servers), archive };
   try {
-    for (const step of [startCluster, backUpAndWatch, rehearse, restore, loseDisk]) {
+    for (const step of [startCluster, backUpAndWatch, rehearse, restore, loseDisk, failToStart]) {
       await step(site);
     }
   } catch (error) {

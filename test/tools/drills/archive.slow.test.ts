@@ -122,8 +122,8 @@ class Drill {
     await host.run("mkdir /etc/synod");
     copy(host, SECRET_FILE, host, "etc/synod/secret");
     copy(this.site.operator, "key.txt", host);
-    const prelude = 'mkdir -p lib/synod\nln -s "$DEPLOY" lib/synod/deploy\nnpm() { echo "$PWD/lib"; }\nsystemctl() { echo "$@"; }';
-    const asked = await host.run(`${prelude}\n${filled(this.manual.block("systemd"), this.keys)}`, { DEPLOY });
+    const block = filled(this.manual.block("systemd"), { ...this.keys, "/usr/local/share/synod/deploy": '"$DEPLOY"' });
+    const asked = await host.run(`systemctl() { echo "$@"; }\n${block}`, { DEPLOY });
     equal(asked, "enable --now synod-archive synod-archive-verify.timer\n");
     await host.run("test -f /etc/systemd/system/synod-archive-verify.timer");
     const archiver = new Unit(host, "synod-archive").start();

@@ -40,7 +40,7 @@ export const DRILLED = {
     server: "cat > /etc/synod.conf",
     context: "synod context add",
     user: "synod user add",
-    alerts: "apt-get",
+    alerts: "prometheus.yml",
     backups: "synod-backup.env",
     drill: "synod restore",
     look: "synod get",
