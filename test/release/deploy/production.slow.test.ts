@@ -110,7 +110,7 @@ async function loseDisk({ servers: [first, second], operator }: Site): Promise<v
 async function failToStart({ servers: [server] }: Site): Promise<void> {
   const mistakes = {
     "`MemoryDenyWriteExecute=no`": "sed -i '/^User=/a MemoryDenyWriteExecute=yes' /etc/systemd/system/synod.service",
-    "`libatomic1`": "rm /usr/lib/*/libatomic.so.1",
+    "`libatomic1`": "rm -f $(ldconfig -p | grep -o '/.*/libatomic.so.1')",
   };
   const rows = readFileSync(join(ROOT, "docs/operate/troubleshooting.md"), "utf8").split("\n");
   for (const [remedy, mistake] of Object.entries(mistakes)) {

@@ -1,5 +1,5 @@
 /**
- * The archive in a root that has only it and the libraries that the manual names: no shell, no Node.js, and not even /proc or /dev. The
+ * The archive in a root that has only it, /proc and the libraries that the manual names: no shell, no Node.js, and not even /dev. The
  * programs run there as a user who cannot write to the installation. TEST_ARCHIVE names an archive to test in place of a fresh one.
  */
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
@@ -20,7 +20,7 @@ import {
 import type { IncomingMessage } from "node:http";
 import { get } from "node:https";
 import { tmpdir } from "node:os";
-import { basename, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { WebSocket } from "ws";
 import { whyNoNamespaces } from "../../support/cut-network.ts";
@@ -73,9 +73,12 @@ function install(archive: string): void {
 
 function addLibraries(): void {
   const executable = installed("bin/synod");
-  for (const [path] of run(root, "ldd", executable).matchAll(/\/\S+/g)) {
+  const paths = run(root, "ldd", executable).match(/\/\S+/g) ?? [];
+  // Without its cache, the loader looks only in a few folders, such as that of glibc.
+  const folder = dirname(paths.find((path) => path.includes("/libc.so")) ?? "");
+  for (const path of paths) {
     match(basename(path), SYSTEM_LIBRARY);
-    cpSync(realpathSync(path), join(root, path));
+    cpSync(realpathSync(path), join(root, path.includes("/ld-linux") ? dirname(path) : folder, basename(path)));
   }
   const needed = run(root, "readelf", "--version-info", executable).match(/(?<=GLIBC_2\.)\d+/g) ?? [];
   const manual = readFileSync(join(ROOT, "docs/start/install.md"), "utf8");
@@ -86,7 +89,7 @@ function addLibraries(): void {
 function enter(): Host {
   const shell = (line: string, variables: Variables): readonly string[] => {
     const pairs = Object.entries(variables).map((pair) => pair.join("="));
-    const inside = ["unshare", `--root=${root}`, "--wd=/srv", `--setuid=${UID}`, `--setgid=${UID}`];
+    const inside = ["unshare", `--root=${root}`, "--mount-proc", "--wd=/srv", `--setuid=${UID}`, `--setgid=${UID}`];
     return ["env", "-i", ...pairs, ...inside, ...line.replace(/^exec /, "").split(" ")];
   };
   const env = { PATH: "/opt/bin:/usr/local/bin:/usr/bin", HOME: "/srv", ...serverTimeouts(3), ...commandTimeouts() };
@@ -97,6 +100,7 @@ function enter(): Host {
   for (const name of ["etcd", "etcdctl", "etcdutl"]) {
     symlinkSync("/usr/local/bin/synod", join(root, "opt/bin", name));
   }
+  mkdirSync(join(root, "proc"));
   mkdirSync(join(root, "etc"));
   writeFileSync(join(root, "etc/hosts"), SERVERS.map((name, i) => `10.0.0.${i + 1} ${name}\n`).join(""));
   run(root, "sh", "-ec", "ip link set lo up; ip address add 10.0.0.1/24 dev lo");
@@ -207,7 +211,7 @@ await networkTest(import.meta.url, "the archive serves in a bare root", TEST_MS,
     await useConsole(host);
     await backUpAndRestore(host);
     await restoreAsEtcd(host);
-    doesNotMatch(host.logs, /ExperimentalWarning|"level":"error"/);
+    doesNotMatch(host.logs, /ExperimentalWarning|"level":[56]0/);
   } finally {
     await host.stop("SIGKILL");
   }

@@ -23,7 +23,8 @@ const OLD = { commit: "bc4b4688", version: "0.9.0" };
 const TEST_MS = 900_000;
 const WRITES_BETWEEN_STEPS = 20;
 /** The machines reach no registry, so npm gets the package's dependency as a file too. */
-const OLD_PACKAGES = `--offline ${DOWNLOADS}/synod-${OLD.version}.tgz ${DOWNLOADS}/ws-*.tgz`;
+const OLD_PACKAGES = `${DOWNLOADS}/synod-${OLD.version}.tgz ${DOWNLOADS}/ws-*.tgz`;
+const OFFLINE = { npm_config_offline: "true", npm_config_audit: "false", npm_config_update_notifier: "false" };
 const AS_ROOT = "--cacert synod-certs/ca.crt --cert synod-certs/user-root.crt --key synod-certs/user-root.key";
 
 const { program, lack } = await buildOf(OLD.commit);
@@ -39,7 +40,7 @@ function oldBlock(words: string): string {
 async function formOldCluster(servers: readonly Host[], operator: Host): Promise<void> {
   for (const host of [...servers, operator]) {
     // npm's prefix is /usr where Node.js comes from a package of the system.
-    host.env["npm_config_prefix"] = host === servers[1] ? "/usr" : "/usr/local";
+    Object.assign(host.env, OFFLINE, { npm_config_prefix: host === servers[1] ? "/usr" : "/usr/local" });
     await host.run(`npm install -g ${OLD_PACKAGES}\n${oldBlock("useradd")}`);
   }
   await operator.run(STAND_INS + oldBlock("synod certs --server"));
@@ -93,7 +94,8 @@ const skip = lack ?? missing("systemd-nspawn");
 await networkTest(import.meta.url, "a cluster goes from npm's 0.9.0 to the archive, and back", { timeout: TEST_MS, skip }, async () => {
   await using machines = new Machines(4, { hasNode: true });
   const unpack = unpackCommand(await buildArchive(DOWNLOADS));
-  run(DOWNLOADS, "npm", "pack", "--silent", "--ignore-scripts", oldCheckout, join(oldCheckout, "node_modules/ws"));
+  const place = { cwd: DOWNLOADS, env: { ...process.env, ...OFFLINE } };
+  run(place, "npm", "pack", "--silent", "--ignore-scripts", oldCheckout, join(oldCheckout, "node_modules/ws"));
   const servers = await Promise.all([0, 1, 2].map((index) => machines.boot(index)));
   const operator = await machines.boot(3, servers);
   await formOldCluster(servers, operator);
