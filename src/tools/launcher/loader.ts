@@ -20,7 +20,7 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { Script } from "node:vm";
 import { crc32 } from "node:zlib";
 import { heldFile, IS_EXECUTABLE } from "../../main/adapters/own-files.ts";
@@ -77,7 +77,7 @@ export function keepCode(use: string): void {
 
 function compile(name: string, path: string): Script {
   const source = heldFile(path) ?? readFileSync(path);
-  const filename = basename(path); // it is cached with the code, which may run in another place
+  const filename = name; // it is cached with the code, which may run in another place
   const wrapped = `(function (require, module, __filename) {${source}\n})`;
   // Commands that get flags for Node run other code than the small ones, so they keep their own.
   const entryName = `${name}-${process.version}-${process.execArgv.length}`;

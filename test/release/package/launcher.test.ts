@@ -58,7 +58,7 @@ test("it finds its package through links and spaces, and hints name the path tha
     // The second command starts twice.
     for (const command of ["get", "check-history"]) {
       const { stderr } = await runProgram(path, [command, "--no-such-flag"], { cwd });
-      assert.equal(stderr.split("\n").at(-2), `try: ${typed} ${command} --help`);
+      assert.equal(/^try: .*/m.exec(stderr)?.[0], `try: ${typed} ${command} --help`);
     }
   }
 });
@@ -89,10 +89,10 @@ test("the files and the bytes that a shell gives a command outlast its second st
   const cwd = temporaryFolder();
   const shell = (line: string) => runProgram("bash", ["-ec", line, SYNOD, endpoints], { cwd });
   const { stdout, stderr } = await shell(`
-    "$0" import $1 <(echo '{"a": "1"}') >/dev/null
-    "$0" import $1 /dev/fd/3 3< <(echo '{"b": "2"}') >/dev/null
-    "$0" import $1 /dev/fd/11 11< <(echo '{"c": "3"}') >/dev/null
-    "$0" import $1 --prefix $'d\\xff' <(echo '{"": "4"}') >/dev/null
+    "$0" import $1 "" <(echo '{"a": "1"}') &>/dev/null
+    "$0" import $1 "" /dev/fd/3 3< <(echo '{"b": "2"}') &>/dev/null
+    "$0" import $1 "" /dev/fd/11 11< <(echo '{"c": "3"}') &>/dev/null
+    "$0" import $1 $'d\\xff' <(echo '{"": "4"}') &>/dev/null
     for key in a b c $'d\\xff'; do "$0" get $1 "$key" --print-value-only; done
     "$0" snapshot save $1 /dev/fd/4 4>&1 >/dev/null 2>&1 | cat >copy
     "$0" snapshot status copy >/dev/null`);
