@@ -22,7 +22,6 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { Script } from "node:vm";
-import { crc32 } from "node:zlib";
 import { heldFile, IS_EXECUTABLE } from "../../main/adapters/own-files.ts";
 
 const CACHE_FOLDER = "compile-cache";
@@ -147,6 +146,11 @@ function writeEntry({ path, seed }: Place, { uses, code }: Entry): void {
   checksum.writeUInt32LE(crc32(body, seed));
   rmSync(path, { force: true });
   writeFileSync(path, Buffer.concat([body, checksum]), { flag: "wx", mode: 0o644 });
+}
+
+/** The module is loaded on demand: it is large, and a command that starts twice would load it twice. */
+function crc32(data: string | Buffer, seed?: number): number {
+  return process.getBuiltinModule("node:zlib").crc32(data, seed);
 }
 
 /** Undefined if `work` fails, as on a read-only or full disk. The command then only starts more slowly. */
