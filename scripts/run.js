@@ -16,6 +16,7 @@ const PROGRAMS = {
     soak: ["bench/soak/main.ts", "memory and disk of a small store over two hours, beside etcd"],
     memory: ["bench/memory-limit/main.ts", "the peak of memory under a limit, with large deletes, watchers and slow readers"],
     move: ["test/tools/real/move-pause.ts", "the pause of writes when a mirror moves a cluster"],
+    start: ["bench/start/main.ts", "a start, a get and an idle server: the executable beside the last release"],
     waits: ["bench/restart-restore/main.ts", "a restart with a long log, and a restore"],
     archive: ["bench/archive/speed.ts", "continuous backup"],
     "archive-memory": ["bench/archive/memory.ts", "its memory after a long log, with many parts, and through a large delete"],

@@ -11,9 +11,14 @@ const TICKS_ERROR_MICROS = 2 * MICROS_PER_TICK;
 /** The ticks are coarse, and the threads' exact times leave out threads that have ended. */
 type Times = { readonly coarse: number; readonly threads: ReadonlyMap<string, number> };
 
-function timesOf(pid: number): Times {
+/** The fields of a process's `stat` after its name. */
+function statOf(pid: number): readonly string[] {
   const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  return stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+}
+
+function timesOf(pid: number): Times {
+  const fields = statOf(pid);
   const threads = new Map(readdirSync(`/proc/${pid}/task`).map((thread) => [thread, threadMicros(pid, thread)]));
   return { coarse: (Number(fields[11]) + Number(fields[12])) * MICROS_PER_TICK, threads };
 }
@@ -27,6 +32,12 @@ function microsSince(pid: number, before?: Times): number {
 
 /** CPU time of a process so far, user and system, all its threads. Microseconds. */
 export const cpuMicros = (pid: number): number => microsSince(pid);
+
+/** CPU time of all processes that have ended below this one. Microseconds. */
+export function endedChildrenMicros(): number {
+  const fields = statOf(process.pid);
+  return (Number(fields[13]) + Number(fields[14])) * MICROS_PER_TICK;
+}
 
 /** Tells the CPU time that the processes have used together since now. Microseconds. */
 export function cpuSince(pids: readonly number[]): () => number {
