@@ -26,7 +26,7 @@ export const GROUPS = {
   "--moves": /^test\/\w+\/(migrate\/|mirror\/|etcd\/(snapshot-file|fence|moved-session|runbooks\/(runbooks|flags|discovery))\.)/,
   // The commands as users type them, with `up`, the console, WebSockets, S3, users and etcd's names. SYNOD_EXECUTABLE names the file.
   "--executable":
-    /^test\/\w+\/(commands\/|scripting\/|advice\/|archive\/run\.|etcd\/runbooks\/runbooks\.|cluster\/(up|full-house|json-gateway|users)\.)/,
+    /^test\/\w+\/(commands\/(?!exit|restarts)|scripting\/|advice\/(?!following)|archive\/run\.|etcd\/runbooks\/runbooks\.|cluster\/(up|full-house|json-gateway|users)\.)/,
 };
 
 /** The parts of `.ci/run --full PART`. A file belongs to the first that matches. */
