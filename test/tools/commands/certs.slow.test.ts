@@ -27,7 +27,8 @@ async function setUp(t: TestContext, ...args: readonly string[]) {
   const { stdout } = await synod(["certs", ...args], { cwd });
   const ported = stdout.replaceAll(":8000", `:${port}`).replaceAll(":9000", `:${paxosPort}`);
   const start = (line: string, env = {}): void => {
-    const child = spawnProgram("sh", ["-c", `exec env ${line} >>log 2>&1`], { cwd, env });
+    // The printed commands keep their data at home.
+    const child = spawnProgram("sh", ["-c", `exec env ${line} >>log 2>&1`], { cwd, env: { HOME: cwd, ...env } });
     children.push(child);
   };
   const run = async (line: string): Promise<string> => {
