@@ -48,7 +48,7 @@ export class Examples {
     writeFileSync(join(this.folder, "hints.mts"), examplesInTypes());
     const paths = { "synod/client": [LIBRARY] };
     const output = { noEmit: true, composite: false, incremental: false, declaration: false, emitDeclarationOnly: false, rootDir: "/" };
-    const compilerOptions = { ...output, paths, types: ["node"], lib: ["ES2024"] };
+    const compilerOptions = { ...output, paths, types: ["node"] };
     writeFileSync(join(this.folder, "tsconfig.json"), JSON.stringify({ extends: join(ROOT, "tsconfig.base.json"), compilerOptions }));
     return runProgram(process.execPath, [join(ROOT, "node_modules/typescript/bin/tsc"), "-p", this.folder], { withinMs: COMPILE_MS });
   }

@@ -67,7 +67,7 @@ test("backup under load, verify, restore, join", async (t) => {
       const to = join(cluster.folder, "restored");
       const made = await synod(["restore", file(0), "--to", to, "--address", paxos1]);
       assert.equal(made.status, 0, made.stderr);
-      const [, command = "none was printed"] = /^ +bin\/synod server "(.*)"$/m.exec(made.stdout) ?? [];
+      const [, command = "none was printed"] = /^ +\S*synod server "(.*)"$/m.exec(made.stdout) ?? [];
       const list = ["--max-request-bytes", "2000000"];
       const servers = [
         startSynod(["server", command, "--my-addr", client1, ...list], `${to}.log`),
