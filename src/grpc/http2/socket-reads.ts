@@ -1,7 +1,4 @@
-/**
- * Reads all sockets into one buffer. Node allocates for each read, and Node 24 keeps 64 KiB for each TLS record, however short. That makes
- * V8 collect the whole heap after every few hundred messages.
- */
+/** Reads all sockets into one buffer. Node would allocate one for each read, which costs a short message a third more CPU time. */
 import type { Socket } from "node:net";
 import { assert } from "../../base/assert.ts";
 

@@ -22,7 +22,7 @@ export function onceQuiet(work: () => void, readCpuMs: () => number = usedCpuMs)
   }, LOOK_MS).unref();
 }
 
-/** Gives the free part of a small heap back. A start leaves garbage and a grown heap, which an idle process of Node 24 would keep. */
+/** Gives the free part of a small heap back. A start leaves garbage and a grown heap, which V8 gives back only late and in part. */
 export function shrinkSmallHeap(heapBytes: number = heapUse().heapBytes, shrink: () => void = shrinkHeap): void {
   if (heapBytes <= SMALL_HEAP_BYTES) {
     shrink();
