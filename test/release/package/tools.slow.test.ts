@@ -13,7 +13,7 @@ import { copyCheckout } from "./checkout.ts";
 import { NO_REGISTRY, npmOnline, pack, run } from "./npm.ts";
 
 const INSTALL = ["install", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
-const TOOLS = ["jest@30.5.2", "ts-jest@29.4.16", "typescript@6.0.3", "publint@0.3.25", "@arethetypeswrong/cli@0.18.6"];
+const TOOLS = ["jest@30.5.2", "ts-jest@29.4.16", "typescript@6.0.3", "publint@0.3.25", "@arethetypeswrong/cli@0.18.6", "ws@8.23.4"];
 const MODULE_BY_RESOLUTION = { node10: "commonjs", node16: "node16", bundler: "esnext" };
 
 const FILES = {
