@@ -4,7 +4,7 @@
  * sources are as before.
  */
 import { spawnSync } from "node:child_process";
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { packArchive } from "./release/archive.ts";
 import { changelogOf, fail, packageNames, ROOT, readManifest, writeChecksums } from "./release/files.ts";
@@ -84,17 +84,19 @@ function pack() {
   console.log(`Packed, but not published:\n${paths.map((path) => `  ${OUTPUT}/${basename(path)}`).join("\n")}`);
 }
 
+function rewrite(files) {
+  for (const [path, text] of files) {
+    writeFileSync(join(ROOT, path), text);
+  }
+  // No dependency has changed, but prepare.js would install them all anew if the lock file were newer than this one.
+  utimesSync(join(ROOT, "node_modules/.package-lock.json"), new Date(), new Date(Date.now() + 1));
+}
+
 function packAs(version) {
   checkRepository(version);
   const before = Object.keys(PLACES).map((path) => [path, read(path)]);
-  process.on("exit", (status) => {
-    for (const [path, text] of status === 0 ? [] : before) {
-      writeFileSync(join(ROOT, path), text);
-    }
-  });
-  for (const [path, text] of before) {
-    writeFileSync(join(ROOT, path), text.replace(PLACES[path], version));
-  }
+  process.on("exit", (status) => status === 0 || rewrite(before));
+  rewrite(before.map(([path, text]) => [path, text.replace(PLACES[path], version)]));
   pack();
   const isChanged = before.some(([path, text]) => read(path) !== text);
   console.log(`Next:\n${isChanged ? `  git commit --all --message "release: ${version}"\n` : ""}  git tag v${version}`);

@@ -1,7 +1,7 @@
 // Only in a full run.
 /** `npm run release`, on a copy of the working tree. */
 import assert from "node:assert/strict";
-import { appendFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -56,6 +56,7 @@ test("a release sets the version and packs", { skip }, async (t) => {
   await t.test("the archive, both packages and the chart have the new version, and the tag is left to its user", async () => {
     const { status, stdout, stderr } = await release(NEXT);
     assert.equal(status, 0, stderr);
+    assert.ok(lstatSync(join(copy, "node_modules")).isSymbolicLink(), "the borrowed dependencies are left alone");
     assert.match(stdout, new RegExp(`git commit .*\\n {2}git tag v${NEXT}\\n$`));
     assert.equal(run(copy, "git", "tag", "--list", `v${NEXT}`), "");
     const places = run(copy, "git", "grep", "--count", "--fixed-strings", NEXT, "--", "package*.json", "deploy");
