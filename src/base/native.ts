@@ -6,6 +6,7 @@
 declare const Buffer: {
   allocUnsafeSlow(length: number): Uint8Array;
   from(bytes: Uint8Array): Uint8Array;
+  from(text: string, encoding: "base64"): Uint8Array;
   readonly prototype: { compare(other: Uint8Array, otherFrom: number, otherEnd: number, from: number, end: number): number };
 };
 type Builtins = {
@@ -118,6 +119,11 @@ export const crc32: (bytes: Uint8Array) => number = process.getBuiltinModule("no
 /** The checksum of etcd's snapshots. */
 export function sha256(): Digest {
   return process.getBuiltinModule("node:crypto").createHash("sha256");
+}
+
+/** Reads either alphabet, and refuses nothing. The copy keeps no pool of Node's alive. */
+export function fromBase64(text: string): Uint8Array {
+  return new Uint8Array(Buffer.from(text, "base64"));
 }
 
 /** For secrets: its time does not tell where they differ. It passes copies, since Node would move a small array out of the heap for good. */
