@@ -2,7 +2,7 @@
 import { accessSync, constants, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { gzipSync } from "node:zlib";
-import { PACKAGE_ROOT } from "../../src/main/package.ts";
+import { PACKAGE_ROOT } from "../../src/package/root.ts";
 import type { Recording } from "../narrate/recording.ts";
 import { describeOmission } from "../narrate/words.ts";
 import { cannotWrite } from "./trace-file.ts";

@@ -1,7 +1,7 @@
 /** Names the code that ran: the commit in a checkout, otherwise the version. */
 import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
-import { PACKAGE_ROOT, readVersion } from "../../src/main/package.ts";
+import { PACKAGE_ROOT, readVersion } from "../../src/package/root.ts";
 
 /** `commit 1a2b3c4d`, `commit 1a2b3c4d with changes`, or `version 0.1.0`. */
 export function describeRevision(): string {

@@ -4,7 +4,7 @@
  */
 import { pathToFileURL } from "node:url";
 import { nearest } from "../../src/base/suggest.ts";
-import { PACKAGE_ROOT } from "../../src/main/package.ts";
+import { PACKAGE_ROOT } from "../../src/package/root.ts";
 import { badArgument } from "../../src/terminal/errors.ts";
 import * as real from "../simulator.ts";
 

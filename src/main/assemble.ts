@@ -25,6 +25,7 @@ import { connect } from "../grpc/client.ts";
 import { GrpcServer } from "../grpc/server.ts";
 import type { Metadata } from "../grpc/terms/metadata.ts";
 import type { GrpcServices } from "../grpc/terms/service.ts";
+import { WEB_FOLDER } from "../package/root.ts";
 import { address, UNASSIGNED } from "../paxos/terms/ids.ts";
 import { durableDecided } from "../paxos/terms/record.ts";
 import { accessSettings, clusterSettings } from "./access-settings.ts";
@@ -39,7 +40,6 @@ import { Gateway, type GatewayOptions } from "./http/gateway.ts";
 import { metricsPage } from "./http/metrics/metrics-page.ts";
 import { pagesOf } from "./http/pages.ts";
 import { clientListeners, exposureOf } from "./listeners.ts";
-import { WEB_FOLDER } from "./package.ts";
 import { screenOf } from "./peer-screen.ts";
 import type { Supervisor } from "./supervisor.ts";
 import type { Credentials, Ports } from "./tls/credentials.ts";
@@ -99,10 +99,7 @@ export async function assemble(given: Parts): Promise<RunningServer> {
   const giveUp = (error: unknown): Promise<never> => disk.storage.close().then(() => Promise.reject(error));
   const directory = { isNew: disk.owner === null, hasData: disk.owner !== null || disk.storage.durable.snapshot !== null };
   const userParts = await openUserParts(given.config, log, directory).catch(giveUp);
-  let ended: (ending: Ending) => void = () => {};
-  const closed = new Promise<Ending>((resolve) => {
-    ended = resolve;
-  });
+  const { promise: closed, resolve: ended } = Promise.withResolvers<Ending>();
   const clock = new NodeClock();
   const security = (refusals: number) => credentials.securityAfter(refusals);
   const { maxMemoryBytes } = given.config;

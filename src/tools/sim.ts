@@ -1,6 +1,6 @@
 /** `synod sim`: runs the simulator of the checkout that this command is in. It must never import the simulator. */
 import { existsSync } from "node:fs";
-import { PACKAGE_ROOT } from "../main/package.ts";
+import { PACKAGE_ROOT } from "../package/root.ts";
 import { EXIT, refusal } from "../terminal/errors.ts";
 import { runChild } from "../terminal/processes.ts";
 

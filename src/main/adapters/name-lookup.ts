@@ -8,7 +8,8 @@ import { ADDRCONFIG, type LookupAddress } from "node:dns";
 import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
-import { argvOf, programFile } from "./own-files.ts";
+import { argvOf } from "../../package/executable.ts";
+import { programFile } from "./own-programs.ts";
 
 /** Rejects if the name has no address, or the resolver gives up. */
 export type LookUp = (host: string) => Promise<readonly LookupAddress[]>;

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import type { Worker } from "node:worker_threads";
 import type { Crypto } from "../../core/ports/crypto.ts";
 import type { BcryptJob } from "./bcrypt-worker.ts";
-import { startThread } from "./own-files.ts";
+import { startThread } from "./own-programs.ts";
 
 /** An idle thread ends after this, and gives back its 10 MB. */
 const IDLE_MS = 30_000;

@@ -10,7 +10,7 @@ import { returnable } from "../../base/native.ts";
 import type { DirectoryLock, File, FileSystem, OpenOptions } from "../../core/ports/file.ts";
 import { FlushPace } from "./flush-pace.ts";
 import { lockDirectory } from "./node-directory-lock.ts";
-import { startThread } from "./own-files.ts";
+import { startThread } from "./own-programs.ts";
 import type { Sha256Job } from "./sha256-worker.ts";
 
 const { O_RDONLY, O_RDWR, O_CREAT, O_EXCL, O_DSYNC } = fs.constants;

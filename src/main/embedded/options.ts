@@ -5,7 +5,7 @@ import { inspect } from "node:util";
 import { nearest } from "../../base/suggest.ts";
 import { REPLICAS_MAX, type SETTING_TABLE, type ServerConfig } from "../../core/server/terms/config.ts";
 import { SECRET_BYTES } from "../../grpc/tls/secret.ts";
-import { readVersion } from "../package.ts";
+import { readVersion } from "../../package/root.ts";
 import { type RawSettings, type RawValue, SettingError } from "../settings/raw-settings.ts";
 import { resolveServerConfig } from "../settings/server-config.ts";
 import { allowedFor, optionOf, SETTINGS, type Setting } from "../settings/settings.ts";

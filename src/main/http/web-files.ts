@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { Admin } from "../../api/gen/admin_pb.ts";
-import { heldFile } from "../adapters/own-files.ts";
+import { heldFile } from "../../package/executable.ts";
 import { NOT_FOUND, OK, sendStatus, sendText } from "./answers.ts";
 import type { Page } from "./pages.ts";
 import type { HttpRequest } from "./request.ts";

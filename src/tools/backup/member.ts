@@ -1,8 +1,8 @@
 /** The server that `synod restore` makes a directory for, and the members of its new cluster. */
 import { REPLICAS_MAX } from "../../core/server/terms/config.ts";
-import { readVersion } from "../../main/package.ts";
 import { resolveServerConfig } from "../../main/settings/server-config.ts";
 import { readSources } from "../../main/settings/sources/read-sources.ts";
+import { readVersion } from "../../package/root.ts";
 import type { RosterEntry } from "../../paxos/terms/configuration.ts";
 import { badArgument } from "../../terminal/errors.ts";
 import { type Flags, textFlag } from "../../terminal/flags.ts";

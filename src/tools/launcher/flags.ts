@@ -1,7 +1,7 @@
 /** How Node and the C library use memory. Both read that only as they start, so a command that gains by it starts its process again. */
 import { machineMemoryBytes } from "../../grpc/machine-memory.ts";
 import { keepOpenAcrossExec } from "../../main/adapters/libc.ts";
-import { argvOf } from "../../main/adapters/own-files.ts";
+import { argvOf } from "../../package/executable.ts";
 import { givenDescriptors } from "../../terminal/descriptors.ts";
 
 const MIB = 1024 * 1024;

@@ -3,7 +3,7 @@
  * Every command pays for what this file imports, and none of it is cached.
  */
 import { basename, join } from "node:path";
-import { IS_EXECUTABLE } from "../../main/adapters/own-files.ts";
+import { IS_EXECUTABLE } from "../../package/executable.ts";
 import type { KeepCode } from "../common/frame/run.ts";
 import { resetHeapFlags, restartWithFlags } from "./flags.ts";
 import { keepCode, load } from "./loader.ts";

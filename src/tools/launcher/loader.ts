@@ -22,7 +22,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { Script } from "node:vm";
-import { heldFile, IS_EXECUTABLE } from "../../main/adapters/own-files.ts";
+import { heldFile, IS_EXECUTABLE } from "../../package/executable.ts";
 
 const CACHE_FOLDER = "compile-cache";
 const CHECKSUM_BYTES = 4;

@@ -5,7 +5,7 @@
 import { spawnSync } from "node:child_process";
 import { constants, existsSync, lstatSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { IS_EXECUTABLE } from "../../main/adapters/own-files.ts";
+import { IS_EXECUTABLE } from "../../package/executable.ts";
 import { refusal } from "../../terminal/errors.ts";
 import { checkAccess } from "./folders.ts";
 import type { Member } from "./member.ts";

@@ -4,7 +4,6 @@ import { resolve } from "node:path";
 import { isWildcard, joinAddress, socketPathOf, urlOf } from "../../base/address.ts";
 import type { ListenAddress, ServerConfig } from "../../core/server/terms/config.ts";
 import { clientListeners } from "../../main/listeners.ts";
-import { readVersion } from "../../main/package.ts";
 import { SettingError } from "../../main/settings/raw-settings.ts";
 import { resolveServerConfig } from "../../main/settings/server-config.ts";
 import { ETCD_FLAGS } from "../../main/settings/sources/etcd/flags.ts";
@@ -13,6 +12,7 @@ import { etcdTranslator } from "../../main/settings/sources/etcd/translate.ts";
 import { readConfigFile } from "../../main/settings/sources/files.ts";
 import { readSources } from "../../main/settings/sources/read-sources.ts";
 import { YAML_READERS } from "../../main/settings/sources/yaml.ts";
+import { readVersion } from "../../package/root.ts";
 import { type Flags, textFlag, variable } from "../../terminal/flags.ts";
 import { warn } from "../../terminal/output/print.ts";
 

@@ -1,6 +1,6 @@
 /** `synod` with only the commands that read and write keys. Scripts call them in loops, so it must never import the other commands. */
 
-import { readVersion } from "../../main/package.ts";
+import { readVersion } from "../../package/root.ts";
 import { clientOptions } from "../common/connect/client-options.ts";
 import { CONNECTION_FLAGS } from "../common/connect/options.ts";
 import { explain } from "../common/connect/synod-failures.ts";

@@ -1,6 +1,6 @@
 /** `synodctl`: etcdctl's commands and some more, for Synod and for etcd. It must never need anything from the server's package. */
 import { StoreError } from "../../client/error.ts";
-import { readVersion } from "../../main/package.ts";
+import { readVersion } from "../../package/root.ts";
 import { explainRequest } from "../common/connect/failures.ts";
 import { CONNECTION_FLAGS, connectionOptions, settingLookup } from "../common/connect/options.ts";
 import type { Program } from "../common/frame/command.ts";

@@ -2,12 +2,12 @@
 
 import { hidePasswords } from "../../base/passwords.ts";
 import { checkDefaultDirectory } from "../../main/directory/former-address.ts";
-import { readVersion } from "../../main/package.ts";
 import { SettingError } from "../../main/settings/raw-settings.ts";
 import { meaningOf, resolveServerConfig, type ShownSetting, showSettings } from "../../main/settings/server-config.ts";
 import { checkFilesExist } from "../../main/settings/sources/named-files.ts";
 import { loadSources, type Sources } from "../../main/settings/sources/read-sources.ts";
 import { quoteText } from "../../main/settings/sources/text-format.ts";
+import { readVersion } from "../../package/root.ts";
 import { badArgument, EXIT } from "../../terminal/errors.ts";
 import { type Flags, textFlag } from "../../terminal/flags.ts";
 import { bytesFor, warn } from "../../terminal/output/print.ts";

@@ -2,9 +2,9 @@
 
 import type { ServerConfig } from "../../core/server/terms/config.ts";
 import { findAlias } from "../../main/alias.ts";
-import { readVersion } from "../../main/package.ts";
 import { resolveServerConfig } from "../../main/settings/server-config.ts";
 import { readSources } from "../../main/settings/sources/read-sources.ts";
+import { readVersion } from "../../package/root.ts";
 import { badArgument, EXIT } from "../../terminal/errors.ts";
 import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.ts";
 import { restoreAndReport } from "../backup/founder.ts";

@@ -5,7 +5,6 @@
 
 import { randomBytes } from "node:crypto";
 import { Caller } from "../../client/calls/caller.ts";
-import { readVersion } from "../../main/package.ts";
 import { rereadSecret } from "../../main/settings/operator-secret.ts";
 import { openSecretFile, usualSecretFile } from "../../main/settings/secret-file.ts";
 import { resolveServerConfig, showSettings } from "../../main/settings/server-config.ts";
@@ -13,6 +12,7 @@ import { ETCD_FLAGS, spellingsOf } from "../../main/settings/sources/etcd/flags.
 import { variableOf } from "../../main/settings/sources/etcd/given.ts";
 import { checkFilesExist } from "../../main/settings/sources/named-files.ts";
 import { loadSources } from "../../main/settings/sources/read-sources.ts";
+import { readVersion } from "../../package/root.ts";
 import { asTyped, shellWord } from "../../terminal/as-typed.ts";
 import { readKeyText } from "../../terminal/input/file.ts";
 import { warn } from "../../terminal/output/print.ts";

@@ -18,7 +18,7 @@ const EXEMPT: Readonly<Record<string, readonly string[]>> = {
   ],
   "the package's own files": [
     "src/main/http/web-files.ts",
-    "src/main/package.ts",
+    "src/package/root.ts",
     "src/tools/launcher/loader.ts",
     "src/tools/programs/synodctl.ts",
   ],

@@ -1,7 +1,7 @@
 /** The package that this program belongs to, a checkout, an installation or the executable: its folder and its version. */
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { heldFile, IS_EXECUTABLE } from "./adapters/own-files.ts";
+import { heldFile, IS_EXECUTABLE } from "./executable.ts";
 
 /** The nearest folder above this file with a package.json, ending in a slash. It is searched for, because bundling moves this file. */
 export const PACKAGE_ROOT = join(IS_EXECUTABLE ? process.execPath : findRoot(import.meta.dirname), "/");

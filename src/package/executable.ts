@@ -1,9 +1,4 @@
-/**
- * The files of this program, and the threads and processes that it starts from them. The executable holds the files of the npm package
- * under the same paths, as if it were the package's folder.
- */
-import { extname, join } from "node:path";
-import type { Worker } from "node:worker_threads";
+/** The executable holds the files of the npm package under the same paths, as if it were the package's folder. */
 
 const sea = process.getBuiltinModule("node:sea");
 
@@ -14,18 +9,6 @@ export const IS_EXECUTABLE: boolean = sea.isSea() && sea.getAssetKeys().includes
 export function heldFile(path: string): Buffer | undefined {
   const key = IS_EXECUTABLE ? sea.getAssetKeys().find((one) => path === `${process.execPath}/${one}`) : undefined;
   return key === undefined ? undefined : Buffer.from(sea.getRawAsset(key));
-}
-
-/** The path of a program of this folder. scripts/build.js makes each a bundle of its own, beside the others. */
-export function programFile(name: "bcrypt-worker" | "sha256-worker" | "lookup-process"): string {
-  return join(import.meta.dirname, name + extname(import.meta.filename));
-}
-
-export function startThread(name: "bcrypt-worker" | "sha256-worker", workerData?: unknown): Worker {
-  const { Worker } = process.getBuiltinModule("node:worker_threads"); // on demand: it would delay each start
-  const file = programFile(name);
-  // The flags of a program that embeds the server are not for this thread.
-  return new Worker(heldFile(file)?.toString() ?? file, { eval: IS_EXECUTABLE, workerData, execArgv: [], env: {} });
 }
 
 /**
