@@ -1,7 +1,7 @@
 /** The image alone, and the compose file, under podman and runc. etcd's own etcdctl judges them from outside. Must run in the sandbox. */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { CACHE_HITS, COUNT_CACHE_HITS } from "../../support/cache-hits.ts";
 import { runProgram, startLogged } from "../../support/processes.ts";
 import { until } from "../../support/wait.ts";
@@ -120,7 +120,10 @@ async function runScript(): Promise<string> {
 }
 
 async function checkCache(): Promise<string> {
-  await startAlone(`-v cached:/var/lib/synod -e NODE_OPTIONS=${COUNT_CACHE_HITS}`);
+  // The executable ignores --import, so the counter must be a file.
+  const counter = resolve("counter.mjs");
+  writeFileSync(counter, decodeURIComponent(COUNT_CACHE_HITS.replace(/^.*?,/, "")));
+  await startAlone(`-v cached:/var/lib/synod -v ${counter}:/counter.mjs:ro -e NODE_OPTIONS=--require=/counter.mjs`);
   await run("podman stop alone");
   const { stderr } = await runProgram("podman", ["logs", "alone"]);
   const [, hits, misses] = CACHE_HITS.exec(stderr) ?? [];
