@@ -3,7 +3,7 @@
  * docs/operate/containers.md says.
  */
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Client, connect } from "../../../src/client/index.ts";
 import { SYNOD } from "../../support/processes.ts";
@@ -180,7 +180,9 @@ async function backUp(): Promise<string> {
   for (let round = 0; round < 3; round++) {
     made.push(/synod-\w+\.backup/.exec(await runJob("synod-backup"))?.[0] ?? "");
     if (round === 0) {
-      writeFileSync(join(folder, `${made[0]}.0123456789ab.part`), "of a job that was killed");
+      const draft = join(folder, `${made[0]}.0123456789ab.part`);
+      writeFileSync(draft, "of a job that was killed");
+      utimesSync(draft, 0, 0); // a recent draft stays, since its job may still run
     }
   }
   assert.deepEqual(readdirSync(folder).sort(), ["lost+found", ...made.slice(1)]);
