@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { startLogged } from "../../support/processes.ts";
+import { runProgram, startLogged } from "../../support/processes.ts";
 import { pause, until } from "../../support/wait.ts";
 import { assemble, pathOf } from "./image.ts";
 import { SCRATCH } from "./sandbox.ts";
@@ -66,11 +66,14 @@ export async function importImage(name: string): Promise<void> {
   rmSync("image.tar");
 }
 
-/** Makes an image of a Go program of this machine, and returns its name. It needs no more libraries than `sh` does. */
+/** Makes an image of a Go program of this machine, with the libraries that it needs, and returns its name. */
 export async function importProgram(program: string, tag: string): Promise<string> {
   const name = `localhost/${program}:${tag}`;
-  const libraries = [...(await run("ldd /bin/sh")).matchAll(/\/\S+/g)].map(([path]) => [path, realpathSync(path)]);
-  await assemble(name, "scratch", { ...Object.fromEntries(libraries), [`/bin/${program}`]: await pathOf(program) }, "--env=PATH=/bin");
+  const file = await pathOf(program);
+  // For a program without libraries, ldd fails or leaves out the loader. It names that for `sh`.
+  const { stdout } = await runProgram("ldd", ["/bin/sh", file]);
+  const libraries = [...stdout.matchAll(/\/\S+(?= \()/g)].map(([path]) => [path, realpathSync(path)]);
+  await assemble(name, "scratch", { ...Object.fromEntries(libraries), [`/bin/${program}`]: file }, "--env=PATH=/bin");
   await importImage(name);
   return name;
 }
