@@ -9,6 +9,8 @@ const STARTS: ReadonlyArray<readonly [what: string, script: string, workingDir: 
   ["a clone, from its folder bin", "/code/synod/bin/synod", "/code/synod/bin", "./synod"],
   ["a clone, from elsewhere", "/code/synod/bin/synod", "/tmp", "/code/synod/bin/synod"],
   ["a clone below a name with spaces", "/my files/it's/bin/synod", "/tmp", "'/my files/it'\\''s/bin/synod'"],
+  ["the executable, from the PATH", "synod", "/tmp", "synod"],
+  ["the executable, renamed", "/tmp/synod-1.2.3", "/tmp", "./synod-1.2.3"],
   ["installed for everybody", "/usr/local/bin/synod", "/tmp", "synod"],
   ["installed in a project", "/code/shop/node_modules/.bin/synod", "/code/shop/src", "npx synod"],
   ["in a project without links, as on Windows", "/shop/node_modules/synod/bin/synod", "/shop", "npx synod"],

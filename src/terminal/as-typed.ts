@@ -17,8 +17,12 @@ export type Start = {
 /** The command that runs this program again from the same folder. */
 export function commandName({ script, workingDir, path }: Start, program = "synod"): string {
   const folder = dirname(script);
-  if (basename(script) !== program || script === program) {
-    return program; // started by a program, such as a test, or the executable was found on the PATH
+  const name = basename(script);
+  if (name !== program && !name.startsWith(`${program}-`)) {
+    return program; // started by a program, such as a test, or under one of etcd's names
+  }
+  if (script === name) {
+    return shellWord(name); // the executable was found on the PATH
   }
   // pnpm starts the script in its store, from a shell script in .bin or, if it is installed for everybody, on the PATH.
   if (folder.includes(`${sep}pnpm${sep}global${sep}`)) {
@@ -37,7 +41,7 @@ export function commandName({ script, workingDir, path }: Start, program = "syno
     return `npx ${program}`;
   }
   if (path.split(delimiter).some((entry) => entry === folder || (inPackage !== undefined && entry === project))) {
-    return program;
+    return shellWord(name);
   }
   const near = relative(workingDir, script);
   const shown = near.startsWith("..") ? script : near.includes(sep) ? near : `.${sep}${near}`;

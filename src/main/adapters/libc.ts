@@ -53,11 +53,13 @@ function bind(name: string, ...types: ReadonlyArray<"i32" | "u32" | "buffer">): 
 
 /** Without Node's warning that the module is experimental, which an operator could do nothing about. */
 function loadFfi(): typeof import("node:ffi") {
-  const { emitWarning } = process;
-  process.emitWarning = () => {};
-  try {
-    return process.getBuiltinModule("node:ffi");
-  } finally {
-    process.emitWarning = emitWarning;
+  const real: NodeJS.Process = process.getBuiltinModule("node:vm").runInThisContext("process"); // Jest gives programs a copy
+  const { emitWarning } = real;
+  real.emitWarning = () => {};
+  const ffi = process.getBuiltinModule("node:ffi");
+  real.emitWarning = emitWarning;
+  if (ffi === undefined) {
+    throw Object.assign(new Error("this Node.js runs without node:ffi"), { code: "ENOSYS" });
   }
+  return ffi;
 }

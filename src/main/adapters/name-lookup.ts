@@ -8,7 +8,7 @@ import { ADDRCONFIG, type LookupAddress } from "node:dns";
 import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
-import { argvOf } from "../../package/executable.ts";
+import { argvOf, OWN_PROGRAM } from "../../package/executable.ts";
 import { programFile } from "./own-programs.ts";
 
 /** Rejects if the name has no address, or the resolver gives up. */
@@ -29,7 +29,7 @@ const inThread: LookUp = (host) => lookup(host, OPTIONS);
 
 export const inProcess: LookUp = async (host) => {
   const [argv0, ...words] = argvOf([], programFile("lookup-process"), [host, JSON.stringify(OPTIONS)]);
-  const child = spawn(process.execPath, words, { argv0, env: { ...process.env, NODE_OPTIONS: "" }, stdio: ["ignore", "pipe", "ignore"] });
+  const child = spawn(OWN_PROGRAM, words, { argv0, env: { ...process.env, NODE_OPTIONS: "" }, stdio: ["ignore", "pipe", "ignore"] });
   await once(child, "spawn");
   const printed = Buffer.concat(await child.stdout.toArray()).toString();
   const found: string | LookupAddress[] = /^["[]/.test(printed) ? JSON.parse(printed) : "the lookup could not be run";

@@ -1,7 +1,8 @@
 /** How Node and the C library use memory. Both read that only as they start, so a command that gains by it starts its process again. */
+import { fstatSync } from "node:fs";
 import { machineMemoryBytes } from "../../grpc/machine-memory.ts";
 import { keepOpenAcrossExec } from "../../main/adapters/libc.ts";
-import { argvOf } from "../../package/executable.ts";
+import { argvOf, OWN_PROGRAM } from "../../package/executable.ts";
 import { givenDescriptors } from "../../terminal/descriptors.ts";
 
 const MIB = 1024 * 1024;
@@ -24,13 +25,18 @@ export function restartWithFlags(script: string, words: readonly string[]): void
   if (descriptors === undefined || [script, ...words, ...Object.values(process.env)].some((text) => text?.includes("\ufffd"))) {
     return;
   }
-  descriptors.forEach(keepOpenAcrossExec);
   // glibc gives each thread a pool of memory, and each pool keeps what it once needed. One thread does nearly all of a server's work.
   // These commands run no program of the user's, which would inherit the variable.
   if (command === "server" || command === "up") {
     process.env["MALLOC_ARENA_MAX"] ||= "1";
   }
-  process.execve?.(process.execPath, argvOf(flags, script, words));
+  try {
+    // A socket cannot be named as a file, and may be that of Node's debugger, which the second start opens again.
+    descriptors.filter((descriptor) => !fstatSync(descriptor).isSocket()).forEach(keepOpenAcrossExec);
+    process.execve?.(OWN_PROGRAM, argvOf(flags, script, words));
+  } catch {
+    // It is forbidden, as under Node's permission model. The command also works without the flags.
+  }
 }
 
 /** Node's own modules come compiled for V8's default flags, and are compiled again under others. The heap has its sizes by now, and keeps them. */

@@ -46,9 +46,9 @@ function serverOf(pid: string): RunningServer | undefined {
   const itemsOf = (name: string): string[] => readFileSync(at(name), "utf8").split("\0").slice(0, -1);
   // A process chooses its own first word, but not the name of its program's file.
   const program = basename(readlinkSync(at("exe")));
-  // The executable's file may have any name, even etcd's, but Node names its thread.
-  const isNode = program.startsWith("node") || readFileSync(at("comm"), "utf8").startsWith("node-");
-  const store = isNode ? "Synod" : /^etcd(?!ctl|utl)/.test(program) ? "etcd" : undefined;
+  // The executable's file may have any name, even etcd's, but its process has ours.
+  const isSynod = program.startsWith("node") || /^(synod\n|node-)/.test(readFileSync(at("comm"), "utf8"));
+  const store = isSynod ? "Synod" : /^etcd(?!ctl|utl)/.test(program) ? "etcd" : undefined;
   const line = store === undefined ? [] : itemsOf("cmdline");
   const commandAt = store === "etcd" ? 0 : line.indexOf("server");
   if (store === undefined || commandAt < 0) {

@@ -5,7 +5,7 @@ import { dirname } from "node:path";
 import type { ApiError } from "../../api/rpc/terms/synod-errors.ts";
 import { messageOf } from "../../base/errors.ts";
 import type { Faults, ToServer, ToSupervisor, Traced, UP_VARIABLE, Warning } from "../../main/supervisor.ts";
-import { argvOf } from "../../package/executable.ts";
+import { argvOf, OWN_PROGRAM } from "../../package/executable.ts";
 import { LAUNCHER } from "../../package/root.ts";
 import { CliError, EXIT } from "../../terminal/errors.ts";
 import { makeDirectories } from "./directories.ts";
@@ -56,7 +56,7 @@ export class ServerProcess {
     this.logStart = log.size;
     const [argv0, ...words] = argvOf(process.execArgv, LAUNCHER, ["server", planned.argument]);
     // A session of its own: Ctrl-C reaches only `up`, which then stops the servers in order.
-    this.child = spawn(process.execPath, words, {
+    this.child = spawn(OWN_PROGRAM, words, {
       argv0,
       stdio: ["ignore", log.descriptor, log.descriptor, "ipc"],
       serialization: "advanced", // keeps byte arrays intact

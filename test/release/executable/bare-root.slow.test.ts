@@ -205,6 +205,7 @@ await networkTest(import.meta.url, "the archive serves in a bare root", TEST_MS,
       ok((await host.run(`${name} --version`)).includes(VERSION));
     }
     await formCluster(host);
+    equal(run(root, "pgrep", "--count", "--exact", `--uid=${UID}`, `--ns=${process.pid}`, "--nslist=net", "synod"), "3\n");
     unpack(archive); // as an upgrade does: the running servers must go on, also with what they load late
     await addUser(host);
     await checkData(host);

@@ -99,6 +99,15 @@ test("the files and the bytes that a shell gives a command outlast its second st
   assert.deepEqual([stdout, stderr], ["1\n2\n3\n4\n", ""]);
 });
 
+test("a command runs if its second start is forbidden, and a debugger can listen after one", ON_LINUX, async (t) => {
+  const forbidden = await runProgram(SYNOD, ["server", "--help"], { env: { NODE_OPTIONS: "--permission --allow-fs-read=*" } });
+  assert.deepEqual([forbidden.status, forbidden.stdout.startsWith("Usage:")], [0, true], forbidden.stderr);
+  const [port] = await freePorts(1);
+  const { nodeFlags } = await serve(t, [SYNOD, "server"], { NODE_OPTIONS: `--inspect=127.0.0.1:${port}` });
+  assert.deepEqual(nodeFlags, FLAGS);
+  assert.equal((await fetch(`http://127.0.0.1:${port}/json/version`, { signal: AbortSignal.timeout(30_000) })).status, 200);
+});
+
 test("no argument is taken for a flag of Node", ON_LINUX, async (t) => {
   const { endpoints } = await serve(t, [SYNOD, "server"]);
   const cwd = temporaryFolder();

@@ -8,6 +8,13 @@ const WebSocket = require("ws");
 
 jest.setTimeout(60_000);
 
+// Node's warnings go to the real `process`, of which Jest gives a test only a copy.
+const warnings = [];
+require("node:vm")
+  .runInThisContext("process")
+  .on("warning", ({ message }) => warnings.push(message));
+afterAll(() => expect(warnings).toEqual([]));
+
 const opened = [];
 afterEach(async () => {
   for (const one of opened.splice(0).reverse()) {
