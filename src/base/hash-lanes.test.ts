@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
+import { buildSync } from "esbuild";
 import { LONG_BYTES, mixLong } from "./hash-lanes.ts";
 import { hashBytes } from "./hash64.ts";
 
@@ -16,10 +17,12 @@ test("WebAssembly mixes all whole steps of a long input", () => {
 });
 
 test("a runtime without WebAssembly gets the same hashes, at any length and offset", () => {
+  // Node itself needs WebAssembly to strip types.
+  const bundled = buildSync({ entryPoints: [`${import.meta.dirname}/hash64.ts`], bundle: true, globalName: "hash64", write: false });
   const script = `
     delete globalThis.WebAssembly;
-    const { hashBytes } = await import(${JSON.stringify(import.meta.resolve("./hash64.ts"))});
-    console.log(JSON.stringify((${hashesBy})(hashBytes, ${LONG_BYTES})));`;
+    ${bundled.outputFiles[0]?.text}
+    console.log(JSON.stringify((${hashesBy})(hash64.hashBytes, ${LONG_BYTES})));`;
   const portable = JSON.parse(execFileSync(process.execPath, ["--input-type=module", "-e", script], { encoding: "utf8" }));
   assert.deepEqual(hashesBy(hashBytes, LONG_BYTES), portable);
 });
