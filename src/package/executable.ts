@@ -3,17 +3,19 @@
 import { join } from "node:path";
 
 const sea = process.getBuiltinModule("node:sea");
+const KEYS = new Set(sea.isSea() ? sea.getAssetKeys() : []);
+const FOLDER = join(process.execPath, "/");
 
 /** False in an executable of somebody else, which has loaded the module `synod`. */
-export const IS_EXECUTABLE: boolean = sea.isSea() && sea.getAssetKeys().includes("dist/synod/main.cjs");
+export const IS_EXECUTABLE: boolean = KEYS.has("dist/synod/main.cjs");
 
 /** What to run with `argvOf`. This path leads to the executable also if that was moved or replaced, or lies in a closed folder. */
 export const OWN_PROGRAM: string = IS_EXECUTABLE ? "/proc/self/exe" : process.execPath;
 
 /** The file at `path`, if the executable holds it. The bytes must not be changed. */
 export function heldFile(path: string): Buffer | undefined {
-  const key = IS_EXECUTABLE ? sea.getAssetKeys().find((one) => path === join(process.execPath, one)) : undefined;
-  return key === undefined ? undefined : Buffer.from(sea.getRawAsset(key));
+  const key = path.slice(FOLDER.length);
+  return IS_EXECUTABLE && path.startsWith(FOLDER) && KEYS.has(key) ? Buffer.from(sea.getRawAsset(key)) : undefined;
 }
 
 /**
