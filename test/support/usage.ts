@@ -61,8 +61,13 @@ export function threadMicros(pid: number, thread = `${pid}`): number {
 }
 
 /** Resident memory of a process. Bytes. */
-export function residentBytes(pid: number): number {
-  const line = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, "utf8"));
+export const residentBytes = (pid: number): number => statusBytes(pid, "VmRSS");
+
+/** The resident memory that no file backs. Bytes. */
+export const anonymousBytes = (pid: number): number => statusBytes(pid, "RssAnon");
+
+function statusBytes(pid: number, field: string): number {
+  const line = new RegExp(`${field}:\\s+(\\d+) kB`).exec(readFileSync(`/proc/${pid}/status`, "utf8"));
   return Number(line?.[1] ?? 0) * 1024;
 }
 
