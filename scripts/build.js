@@ -32,7 +32,7 @@ export const CLIENT = "src/client/index.ts";
 /** The sources of `synod` and `synod/client`, by the name of their file in dist/synod. */
 export const MODULES = { index: "src/main/embedded/index.ts", client: CLIENT };
 /** Libraries that are loaded on use, by the name of their bundle. Each source only re-exports them. */
-const LIBRARIES = { "s3-libraries": "src/tools/archive/bucket/libraries.ts", "ws-library": "src/main/http/ws-library.ts" };
+const LIBRARIES = { "s3-libraries": "src/archive/bucket/libraries.ts", "ws-library": "src/main/http/ws-library.ts" };
 /** The programs of threads and processes: see src/main/adapters/own-programs.ts. */
 const OWN_PROGRAMS = ["bcrypt-worker", "sha256-worker", "lookup-process"];
 export const CLIENT_DIST = "packages/client/dist";

@@ -16,7 +16,7 @@ const root = join(import.meta.dirname, "..");
 const notes = join(root, "sim", "mutants");
 
 /** Checks must not share the planted bug, so these files import the checked layers unchanged. */
-const CHECKS = ["sim/checkers/", "sim/model/", "src/tools/common/linearizability/", "src/paxos/testing/invariants/cluster.ts"];
+const CHECKS = ["sim/checkers/", "sim/model/", "src/linearizability/", "src/paxos/testing/invariants/cluster.ts"];
 const CHECKED = ["src/paxos/", "src/core/kv/", "src/core/storage/", "src/core/server/", "src/core/offline/"];
 /** A check and its callers must agree what a violation is. */
 const SHARED = ["src/paxos/testing/invariants/cluster.ts"];

@@ -9,7 +9,7 @@ import { Session } from "node:inspector";
 
 const ROOT = new URL("../", import.meta.url);
 const BUNDLE = new URL("dist/simulator/main.js", ROOT);
-const BELOW_THE_LINE = /^src\/(api(?!\/gen)|grpc\/terms|tools\/common\/linearizability|core|paxos|base)\/.*\.ts$/;
+const BELOW_THE_LINE = /^src\/(api(?!\/gen)|grpc\/terms|linearizability|core|paxos|base)\/.*\.ts$/;
 const OF_TESTS = /\.test\.ts$|\/testing\//;
 
 /** Read now, because the next build may replace them during a long run. The bundler names each file before its code. */

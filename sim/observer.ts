@@ -4,11 +4,11 @@
  */
 
 import type { Operation as KvOperation, OperationResult } from "../src/core/kv/model.ts";
+import type { Operation } from "../src/linearizability/operation.ts";
 import type { Effect, Event } from "../src/paxos/terms/effect.ts";
 import type { Address } from "../src/paxos/terms/ids.ts";
 import type { Header, Message } from "../src/paxos/terms/message.ts";
 import type { WalRecord } from "../src/paxos/terms/record.ts";
-import type { Operation } from "../src/tools/common/linearizability/operation.ts";
 import type { Fault } from "./scenario/faults.ts";
 
 /** A broken invariant. A shrunk run must fail with the same `invariant`. */

@@ -1,4 +1,4 @@
-import type { Operation } from "../src/tools/common/linearizability/operation.ts";
+import type { Operation } from "../src/linearizability/operation.ts";
 import type { Failure } from "./cluster/monitor.ts";
 import type { Tally } from "./engine/tally.ts";
 import type { Observer } from "./observer.ts";

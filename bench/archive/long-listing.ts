@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
-import { type Bucket, listAll, type StoredObject } from "../../src/tools/archive/bucket/bucket.ts";
+import { type Bucket, listAll, type StoredObject } from "../../src/archive/bucket/bucket.ts";
 
 const PAGE_NAMES = 1000;
 

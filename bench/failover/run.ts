@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { Caller } from "../../src/client/calls/caller.ts";
 import { StoreClient } from "../../src/client/client.ts";
-import { AdminClient } from "../../src/tools/common/admin-client.ts";
+import { AdminClient } from "../../src/connect/admin-client.ts";
 import { waitForAgreement } from "../../src/tools/up/agreement.ts";
 import { Cluster } from "../../src/tools/up/cluster.ts";
 import { planUp, type UpPlan } from "../../src/tools/up/plan.ts";

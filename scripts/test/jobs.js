@@ -6,7 +6,7 @@ export const ROOT = join(import.meta.dirname, "../..");
 
 /** Quick unit tests share a process, in which their code is loaded and compiled once. The first pattern that matches names it. */
 const SHARED = {
-  "unit tests of sim/, paxos/ and kv/": /^(sim|src\/(paxos|core\/(kv|etcd-file)|tools\/common\/linearizability))\//,
+  "unit tests of sim/, paxos/ and kv/": /^(sim|src\/(paxos|core\/(kv|etcd-file)|linearizability))\//,
   "unit tests of server/, api/ and storage/": /^src\/(core\/(server|storage|offline)|api|main\/http)\//,
   "other unit tests": /^(src|console)\//,
 };
@@ -15,7 +15,7 @@ const SLOW_AND_SHARED = /^src\/(core\/server|api)\//;
 /** A file that changes its process, ends it, or has hooks or mocks for every test in it, runs alone. */
 const NEEDS_OWN_PROCESS = /\bprocess\.(env\b[^\n;]*\] = |env, |chdir|exit|on\b|once\b|argv)|^(before|beforeEach|afterEach)\(|^mock\./m;
 /** These start real servers, and run after the tests that only compute. */
-const WITH_SERVERS = /^(test\/(?!release\/(house|package)\/)|src\/(tools\/(?!archive)|main\/(?!adapters)).*\.slow\.)/;
+const WITH_SERVERS = /^(test\/(?!release\/(house|package)\/)|src\/(tools\/|main\/(?!adapters)).*\.slow\.)/;
 
 /** The tests that `.ci/run` repeats with other programs, by the flag that chooses them. */
 export const GROUPS = {
@@ -33,7 +33,7 @@ export const GROUPS = {
 export const PARTS = {
   simulator: /^sim\//,
   client: /^(src|test)\/client\//,
-  tools: /^(src\/terminal|(src|test)\/tools|console)\//,
+  tools: /^(src\/(terminal|connect|follow|archive|mirror|revert|linearizability)|(src|test)\/tools|console)\//,
   release: /^test\/release\//,
   server: /^/,
 };

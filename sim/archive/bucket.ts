@@ -1,7 +1,7 @@
 /** A bucket that is slow or full, fails, loses answers, and may refuse to replace objects or keep their versions. */
-import type { Bucket } from "../../src/tools/archive/bucket/bucket.ts";
-import { BucketFailure } from "../../src/tools/archive/bucket/failure.ts";
-import { MemoryBucket } from "../../src/tools/archive/testing/memory-bucket.ts";
+import type { Bucket } from "../../src/archive/bucket/bucket.ts";
+import { BucketFailure } from "../../src/archive/bucket/failure.ts";
+import { MemoryBucket } from "../../src/archive/testing/memory-bucket.ts";
 import type { World } from "./world.ts";
 
 export const TRAVEL_MS_MAX = 40;

@@ -1,23 +1,23 @@
 /** Reads the archive as `list` and `extract` do, loads each file, and compares it with the model. */
 import assert from "node:assert/strict";
+import type { Timeline } from "../../src/archive/format/catalog.ts";
+import { UNKNOWN_TTL_SECONDS } from "../../src/archive/format/part.ts";
+import { completeMsOf, readLastHeaders } from "../../src/archive/read/age.ts";
+import { doubtMsOf } from "../../src/archive/read/doubt.ts";
+import { nextExpiry } from "../../src/archive/read/expiry.ts";
+import { snapshotOf } from "../../src/archive/read/extract.ts";
+import { type Gap, gapsOf } from "../../src/archive/read/gaps.ts";
+import { type Point, resolvePoint, type Wanted } from "../../src/archive/read/point.ts";
+import { type ArchiveReader, openArchive } from "../../src/archive/read/reader.ts";
+import { readKeys } from "../../src/archive/read/state.ts";
+import { chooseUsers } from "../../src/archive/read/users.ts";
+import { verifyArchive } from "../../src/archive/read/verify.ts";
+import { MemoryBucket } from "../../src/archive/testing/memory-bucket.ts";
 import { hasPrefix } from "../../src/base/compare-bytes.ts";
 import { importOf } from "../../src/core/etcd-file/testing/files.ts";
 import type { UserListing } from "../../src/core/kv/auth/model.ts";
 import { NO_LEASE, type Pair } from "../../src/core/kv/model.ts";
 import { CliError } from "../../src/terminal/errors.ts";
-import type { Timeline } from "../../src/tools/archive/format/catalog.ts";
-import { UNKNOWN_TTL_SECONDS } from "../../src/tools/archive/format/part.ts";
-import { completeMsOf, readLastHeaders } from "../../src/tools/archive/read/age.ts";
-import { doubtMsOf } from "../../src/tools/archive/read/doubt.ts";
-import { nextExpiry } from "../../src/tools/archive/read/expiry.ts";
-import { snapshotOf } from "../../src/tools/archive/read/extract.ts";
-import { type Gap, gapsOf } from "../../src/tools/archive/read/gaps.ts";
-import { type Point, resolvePoint, type Wanted } from "../../src/tools/archive/read/point.ts";
-import { type ArchiveReader, openArchive } from "../../src/tools/archive/read/reader.ts";
-import { readKeys } from "../../src/tools/archive/read/state.ts";
-import { chooseUsers } from "../../src/tools/archive/read/users.ts";
-import { verifyArchive } from "../../src/tools/archive/read/verify.ts";
-import { MemoryBucket } from "../../src/tools/archive/testing/memory-bucket.ts";
 import type { History } from "./history.ts";
 import { CALM_MS, type Sight, type Stage } from "./stage.ts";
 

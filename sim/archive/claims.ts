@@ -4,19 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { gunzipSync } from "node:zlib";
-import {
-  expireName,
-  HEAD,
-  manifestName,
-  type ParsedName,
-  parseKeep,
-  parseName,
-  parseTimeline,
-} from "../../src/tools/archive/format/names.ts";
-import { checkObject, hasAuth, type UsersMark, usersVersion } from "../../src/tools/archive/format/object.ts";
-import { decodePart } from "../../src/tools/archive/format/part.ts";
-import { metricsText } from "../../src/tools/archive/record/metrics.ts";
-import type { RunStatus } from "../../src/tools/archive/record/status.ts";
+import { expireName, HEAD, manifestName, type ParsedName, parseKeep, parseName, parseTimeline } from "../../src/archive/format/names.ts";
+import { checkObject, hasAuth, type UsersMark, usersVersion } from "../../src/archive/format/object.ts";
+import { decodePart } from "../../src/archive/format/part.ts";
+import { metricsText } from "../../src/archive/record/metrics.ts";
+import type { RunStatus } from "../../src/archive/record/status.ts";
 import type { Contents } from "./contents.ts";
 import type { History } from "./history.ts";
 import type { World } from "./world.ts";

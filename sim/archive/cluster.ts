@@ -1,12 +1,12 @@
 /** A cluster behind the archiver's port. It answers from the model, late, and not at all while it is down. */
 import { createHash } from "node:crypto";
+import { usersVersion } from "../../src/archive/format/object.ts";
 import { StoreError } from "../../src/client/error.ts";
 import { encodeFields } from "../../src/core/etcd-file/fields.ts";
 import { fileOf } from "../../src/core/etcd-file/testing/files.ts";
 import { leaseId, NO_LEASE, type Pair } from "../../src/core/kv/model.ts";
 import { Store } from "../../src/core/kv/store.ts";
-import { usersVersion } from "../../src/tools/archive/format/object.ts";
-import { Compacted, type RevisionSlice, type Source, type SourceCluster } from "../../src/tools/common/follow/cluster.ts";
+import { Compacted, type RevisionSlice, type Source, type SourceCluster } from "../../src/follow/cluster.ts";
 import type { History } from "./history.ts";
 import type { World } from "./world.ts";
 

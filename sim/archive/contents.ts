@@ -1,5 +1,5 @@
 /** What the names in the bucket can restore. It shares no reasoning with the catalog, which the archiver itself relies on. */
-import { type ParsedName, parseName } from "../../src/tools/archive/format/names.ts";
+import { type ParsedName, parseName } from "../../src/archive/format/names.ts";
 
 type Named = ParsedName & { readonly name: string };
 

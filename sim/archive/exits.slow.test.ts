@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
+import { BucketFailure } from "../../src/archive/bucket/failure.ts";
+import { HEAD } from "../../src/archive/format/names.ts";
 import { StoreError } from "../../src/client/error.ts";
+import { explainRequest } from "../../src/connect/failures.ts";
+import type { Source } from "../../src/follow/cluster.ts";
 import { CliError } from "../../src/terminal/errors.ts";
-import { BucketFailure } from "../../src/tools/archive/bucket/failure.ts";
-import { HEAD } from "../../src/tools/archive/format/names.ts";
-import { explainRequest } from "../../src/tools/common/connect/failures.ts";
-import type { Source } from "../../src/tools/common/follow/cluster.ts";
 import { SimCluster } from "./cluster.ts";
 import { History } from "./history.ts";
 import { MINUTE_MS, Stage } from "./stage.ts";

@@ -1,6 +1,6 @@
 /** One run of the real archiver on simulated ports. After a kill, nothing that it waits for happens. */
 import { gzipSync } from "node:zlib";
-import { Archiver, type RunOptions } from "../../src/tools/archive/record/archiver.ts";
+import { Archiver, type RunOptions } from "../../src/archive/record/archiver.ts";
 import type { SimBucket } from "./bucket.ts";
 import type { Claims } from "./claims.ts";
 import type { SimCluster } from "./cluster.ts";

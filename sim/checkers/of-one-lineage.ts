@@ -3,11 +3,11 @@
  * requests and answers pass unfiltered.
  */
 
+import type { Operation } from "../../src/linearizability/operation.ts";
 import type { Effect, Event } from "../../src/paxos/terms/effect.ts";
 import type { Address } from "../../src/paxos/terms/ids.ts";
 import type { Header, Message } from "../../src/paxos/terms/message.ts";
 import type { WalRecord } from "../../src/paxos/terms/record.ts";
-import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
 import type { Exchange, Observer } from "../observer.ts";
 
 /** Passes on only the events of the servers that `belongs` selects. */

@@ -1,7 +1,7 @@
 /** One number for a whole run: equal runs have equal hashes (invariant 31), whatever machine and runtime they ran on. */
 
+import type { Operation } from "../../src/linearizability/operation.ts";
 import type { Effect, Event } from "../../src/paxos/terms/effect.ts";
-import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
 import type { Observer } from "../observer.ts";
 
 const PRIME_A = 0x01000193;

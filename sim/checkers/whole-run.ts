@@ -1,7 +1,7 @@
 /** The checks at the end of a run: the answers against the log, the final state of every server, and linearizability. */
-import { checkHistory } from "../../src/tools/common/linearizability/check.ts";
-import { explain } from "../../src/tools/common/linearizability/explain.ts";
-import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
+import { checkHistory } from "../../src/linearizability/check.ts";
+import { explain } from "../../src/linearizability/explain.ts";
+import type { Operation } from "../../src/linearizability/operation.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { Violation } from "../observer.ts";
 import type { Clients } from "../workload/clients.ts";

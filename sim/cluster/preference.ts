@@ -3,8 +3,8 @@
  * takes to be fit.
  */
 
+import type { Operation } from "../../src/linearizability/operation.ts";
 import type { Effect, Event } from "../../src/paxos/terms/effect.ts";
-import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
 import { MICROS_A_MILLI } from "../engine/engine.ts";
 import { type Observer, Violation } from "../observer.ts";
 import { serverAddresses } from "../scenario/addresses.ts";

@@ -3,12 +3,12 @@
  * change nothing.
  */
 
+import type { Input, Operation } from "../../src/linearizability/operation.ts";
 import { formatBallot } from "../../src/paxos/terms/ballot.ts";
 import type { Effect, Event } from "../../src/paxos/terms/effect.ts";
 import type { Address } from "../../src/paxos/terms/ids.ts";
 import type { WalRecord } from "../../src/paxos/terms/record.ts";
 import { describeBatch } from "../../src/paxos/views/describe.ts";
-import type { Input, Operation } from "../../src/tools/common/linearizability/operation.ts";
 import { describeAnswer, describeInput, describeTime, NAMING, nameServer, nameServers, withNames } from "../narrate/words.ts";
 import type { Observer } from "../observer.ts";
 import type { Fault } from "../scenario/faults.ts";

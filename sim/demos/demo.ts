@@ -2,7 +2,7 @@
  * A demonstration is a hand-written schedule with requests and commentary, shown under two quorum rules. Shared commentary must be true
  * under both.
  */
-import type { Input } from "../../src/tools/common/linearizability/operation.ts";
+import type { Input } from "../../src/linearizability/operation.ts";
 import type { Fault } from "../scenario/faults.ts";
 import type { Scenario } from "../scenario/scenario.ts";
 import { PLAIN_SETTINGS, PLAIN_SPEEDS } from "../shrink/simpler.ts";

@@ -5,8 +5,8 @@
 import { unreachable } from "../../src/base/assert.ts";
 import { seedPrng, splitPrng } from "../../src/base/prng.ts";
 import { newFound } from "../../src/core/kv/model.ts";
-import { checkHistory } from "../../src/tools/common/linearizability/check.ts";
-import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
+import { checkHistory } from "../../src/linearizability/check.ts";
+import type { Operation } from "../../src/linearizability/operation.ts";
 import { ApiClient } from "../api/client.ts";
 import { Cluster } from "../cluster/cluster.ts";
 import type { Failure } from "../cluster/monitor.ts";

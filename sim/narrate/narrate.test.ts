@@ -7,7 +7,7 @@ import { utf8Encode } from "../../src/base/utf8.ts";
 import { NO_SESSION, sessionId } from "../../src/core/kv/model.ts";
 import { BatchBuilder } from "../../src/core/kv/operations/batch.ts";
 import { type Command, encodeCommand } from "../../src/core/kv/operations/command.ts";
-import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
+import type { Operation } from "../../src/linearizability/operation.ts";
 import { runScenario } from "../run.ts";
 import { drawScenario } from "../scenario/draw.ts";
 import { drain } from "../testing/drain.ts";

@@ -3,12 +3,12 @@
  * nothing, and never judge a run.
  */
 
+import type { Input, Operation } from "../../src/linearizability/operation.ts";
 import type { Effect, Event } from "../../src/paxos/terms/effect.ts";
 import type { Address } from "../../src/paxos/terms/ids.ts";
 import type { Header, Message } from "../../src/paxos/terms/message.ts";
 import type { WalRecord } from "../../src/paxos/terms/record.ts";
 import { describeEffect, describeEvent, describeMessage, describeRecord } from "../../src/paxos/views/describe.ts";
-import type { Input, Operation } from "../../src/tools/common/linearizability/operation.ts";
 import type { Observer } from "../observer.ts";
 import type { Fault } from "../scenario/faults.ts";
 import { Lines, type LinesOptions } from "./lines.ts";

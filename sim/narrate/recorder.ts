@@ -3,12 +3,12 @@
  * rest, so that memory and the page stay small.
  */
 
+import type { Input, Operation } from "../../src/linearizability/operation.ts";
 import { formatBallot } from "../../src/paxos/terms/ballot.ts";
 import type { Effect } from "../../src/paxos/terms/effect.ts";
 import type { Address } from "../../src/paxos/terms/ids.ts";
 import type { Header, Message } from "../../src/paxos/terms/message.ts";
 import type { WalRecord } from "../../src/paxos/terms/record.ts";
-import type { Input, Operation } from "../../src/tools/common/linearizability/operation.ts";
 import type { Failure } from "../cluster/monitor.ts";
 import type { Fault } from "../scenario/faults.ts";
 import { Flights } from "./flights.ts";

@@ -3,8 +3,8 @@
  * by src/paxos/views/describe.ts. Servers are called n1, n2, ... and clients c0, c1, ...
  */
 import { unreachable } from "../../src/base/assert.ts";
+import type { Input, Operation } from "../../src/linearizability/operation.ts";
 import type { Naming } from "../../src/paxos/views/describe.ts";
-import type { Input, Operation } from "../../src/tools/common/linearizability/operation.ts";
 import { FIRST_PORT } from "../scenario/addresses.ts";
 import type { Fault } from "../scenario/faults.ts";
 import type { Slowness } from "../scenario/scenario.ts";

@@ -7,7 +7,7 @@ import { KV, type ResponseHeader, Watch } from "../../src/api/gen/etcd/rpc_pb.ts
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
 import { utf8Decode, utf8Encode } from "../../src/base/utf8.ts";
 import type { Server } from "../../src/core/server/server.ts";
-import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
+import type { Operation } from "../../src/linearizability/operation.ts";
 import { ApiClient, type Result } from "../api/client.ts";
 import { OneHistory } from "../checkers/store/one-history.ts";
 import type { Cluster } from "../cluster/cluster.ts";

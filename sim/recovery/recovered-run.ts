@@ -5,9 +5,9 @@
 
 import { present } from "../../src/base/assert.ts";
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
+import type { Operation } from "../../src/linearizability/operation.ts";
 import type { Address } from "../../src/paxos/terms/ids.ts";
 import { historyAfterRecovery } from "../../src/paxos/testing/invariants/cluster.ts";
-import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
 import { levelIn } from "../checkers/levels.ts";
 import { configurationBefore, logOfNewLineage, votersToBe } from "../checkers/new-lineage.ts";
 import { OfOneLineage } from "../checkers/of-one-lineage.ts";

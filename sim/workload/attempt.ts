@@ -5,7 +5,7 @@ import { errorText } from "../../src/core/kv/error.ts";
 import type { OperationResult } from "../../src/core/kv/model.ts";
 import { type Metadata, metadataGet } from "../../src/grpc/terms/metadata.ts";
 import { GRPC_STATUS } from "../../src/grpc/terms/status.ts";
-import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
+import type { Operation } from "../../src/linearizability/operation.ts";
 import type { ApiClient, Failure, Options } from "../api/client.ts";
 import { callKv, type Request } from "./kv-messages.ts";
 import type { Part } from "./parts.ts";

@@ -5,7 +5,7 @@
 import { assert } from "../../src/base/assert.ts";
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
 import type { Metadata } from "../../src/grpc/terms/metadata.ts";
-import type { Input, Operation } from "../../src/tools/common/linearizability/operation.ts";
+import type { Input, Operation } from "../../src/linearizability/operation.ts";
 import type { ApiClient, Options } from "../api/client.ts";
 import type { Engine } from "../engine/engine.ts";
 import { type Exchange, Violation } from "../observer.ts";

@@ -3,7 +3,7 @@
  * lost. Every operation is told to the observers and kept in the history.
  */
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
-import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
+import type { Operation } from "../../src/linearizability/operation.ts";
 import { ApiClient, type Servers } from "../api/client.ts";
 import { MICROS_A_MILLI } from "../engine/engine.ts";
 import type { Tally } from "../engine/tally.ts";

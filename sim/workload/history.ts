@@ -1,5 +1,5 @@
 /** The finished operations of a run, in the order in which they ended. It must judge nothing. */
-import type { Operation } from "../../src/tools/common/linearizability/operation.ts";
+import type { Operation } from "../../src/linearizability/operation.ts";
 import type { Tally } from "../engine/tally.ts";
 
 /** Also counts each outcome for the coverage. */

@@ -4,7 +4,7 @@
  */
 import { compareBytes, equalBytes } from "../../src/base/bytes.ts";
 import type { DeleteRangeRequest, Operation, OperationResult, RangeRequest, RangeResult } from "../../src/core/kv/model.ts";
-import type { Input, Output } from "../../src/tools/common/linearizability/operation.ts";
+import type { Input, Output } from "../../src/linearizability/operation.ts";
 import type { Request } from "./kv-messages.ts";
 import { labelOf } from "./texts.ts";
 

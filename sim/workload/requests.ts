@@ -1,7 +1,7 @@
 /** Draws the requests of one client. Most name one key; the others are ranges and transactions with the options of etcd's API. */
 import { nextChance, nextInt, type Prng, seedPrng } from "../../src/base/prng.ts";
 import { type Compare, type Operation, type PutOperation, prefixEnd, type RangeOperation } from "../../src/core/kv/model.ts";
-import type { Input } from "../../src/tools/common/linearizability/operation.ts";
+import type { Input } from "../../src/linearizability/operation.ts";
 import { pick } from "../scenario/random.ts";
 import type { Request } from "./kv-messages.ts";
 import type { Key, Part } from "./parts.ts";

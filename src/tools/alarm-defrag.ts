@@ -1,14 +1,14 @@
 /** `alarm` and `defrag`, with etcdctl's output. Synod needs neither `disarm` nor `defrag`, but scripts call them, and etcd needs both. */
 import type { ResponseHeader } from "../client/wire/etcd.ts";
 import type { Decoded } from "../client/wire/protobuf.ts";
+import { ALARM_TYPES, type Alarm, DEACTIVATE, Upkeep } from "../connect/wire.ts";
 import { EXIT, refusal } from "../terminal/errors.ts";
 import { textFlag } from "../terminal/flags.ts";
 import { fieldLines, goMessage, headerLines } from "../terminal/output/go.ts";
 import { print, type Result } from "../terminal/output/print.ts";
-import type { Group } from "./common/frame/command.ts";
-import { type Job, storeCommand } from "./common/job.ts";
-import { ALARM_TYPES, type Alarm, DEACTIVATE, Upkeep } from "./common/wire.ts";
 import { askAt, CLUSTER_FLAG, endpointsOf, orNote } from "./endpoint.ts";
+import type { Group } from "./frame/command.ts";
+import { type Job, storeCommand } from "./frame/job.ts";
 
 const formats = ["simple", "json", "fields"];
 

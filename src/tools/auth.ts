@@ -1,6 +1,8 @@
 import { hasServerCode, type ServerCode } from "../client/calls/call-error.ts";
 import type { ResponseHeader } from "../client/wire/etcd.ts";
 import { FIRST_KEY, prefixSpan, type Span } from "../client/wire/keys.ts";
+import { splitUser } from "../connect/options.ts";
+import { Authentication, PERMISSION_TYPES, type Permission, Roles, Users } from "../connect/wire.ts";
 import { shellWord } from "../terminal/as-typed.ts";
 import { badArgument } from "../terminal/errors.ts";
 import { type Flags, isSet, oneOf, textFlag } from "../terminal/flags.ts";
@@ -8,10 +10,8 @@ import { fieldLines, goMessage, headerLines } from "../terminal/output/go.ts";
 import { print, type Result, warn } from "../terminal/output/print.ts";
 import { quote, textOf } from "../terminal/output/text.ts";
 import { readPassword } from "../terminal/stdin.ts";
-import { splitUser } from "./common/connect/options.ts";
-import type { Command, Group } from "./common/frame/command.ts";
-import { type Job, type StoreCommand, storeCommand } from "./common/job.ts";
-import { Authentication, PERMISSION_TYPES, type Permission, Roles, Users } from "./common/wire.ts";
+import type { Command, Group } from "./frame/command.ts";
+import { type Job, type StoreCommand, storeCommand } from "./frame/job.ts";
 import { SPAN, spanOf } from "./keys/requests.ts";
 
 type Response = { readonly header: ResponseHeader };

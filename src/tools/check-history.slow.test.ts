@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 
 const LAUNCHER = join(import.meta.dirname, "../../bin/synod.cjs");
-const TESTDATA = join(import.meta.dirname, "common/linearizability/testdata");
+const TESTDATA = join(import.meta.dirname, "../linearizability/testdata");
 const folder = mkdtempSync(join(tmpdir(), "synod-history-"));
 after(() => rmSync(folder, { recursive: true }));
 

@@ -3,12 +3,12 @@
  * store for keys. A key must never reach a shell in a form that the shell would run.
  */
 import { Caller } from "../client/calls/caller.ts";
+import { readContexts } from "../connect/contexts.ts";
 import { EXIT } from "../terminal/errors.ts";
 import { type Flags, oneOf } from "../terminal/flags.ts";
 import { print } from "../terminal/output/print.ts";
-import { readContexts } from "./common/connect/contexts.ts";
-import { allFlags, type Command, commandsOf, type Program } from "./common/frame/command.ts";
-import { findCommand, leadingFlags, parseWords, syntaxOf } from "./common/frame/parse.ts";
+import { allFlags, type Command, commandsOf, type Program } from "./frame/command.ts";
+import { findCommand, leadingFlags, parseWords, syntaxOf } from "./frame/parse.ts";
 import { readLevel } from "./keys/browse.ts";
 
 const KEYS_MAX = 500;

@@ -1,14 +1,14 @@
 /** `context`: named clusters. It must never save a password. */
 import { resolve } from "node:path";
+import { openCertificates } from "../connect/certificates.ts";
+import { CONTEXT_SETTINGS, type Context, type Contexts, changeContexts, contextNamed, readContexts } from "../connect/contexts.ts";
+import { CONNECTION_FLAGS, flagLookup, parseEndpoints, switchOf } from "../connect/options.ts";
 import { badArgument, EXIT } from "../terminal/errors.ts";
 import type { Flags } from "../terminal/flags.ts";
 import { print } from "../terminal/output/print.ts";
 import { renderTextTable } from "../terminal/output/table.ts";
 import { interruption } from "../terminal/signals.ts";
-import { openCertificates } from "./common/connect/certificates.ts";
-import { CONTEXT_SETTINGS, type Context, type Contexts, changeContexts, contextNamed, readContexts } from "./common/connect/contexts.ts";
-import { CONNECTION_FLAGS, flagLookup, parseEndpoints, switchOf } from "./common/connect/options.ts";
-import type { Command, Group } from "./common/frame/command.ts";
+import type { Command, Group } from "./frame/command.ts";
 
 const FILES = ["cacert", "cert", "key"];
 

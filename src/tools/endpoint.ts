@@ -6,14 +6,14 @@ import { StartWait } from "../client/calls/start-wait.ts";
 import { messageOf } from "../client/checks.ts";
 import { Cluster, KV, Maintenance, type StatusResponse } from "../client/wire/etcd.ts";
 import type { Decoded, Method } from "../client/wire/protobuf.ts";
+import { ALARM_TYPES, Upkeep } from "../connect/wire.ts";
 import { CliError, EXIT, refusal } from "../terminal/errors.ts";
 import { isSet, numberFlag, parseSwitch, textFlag, variable } from "../terminal/flags.ts";
 import { fieldLines, framedTable, goMessage, headerLines } from "../terminal/output/go.ts";
 import { note, type Result } from "../terminal/output/print.ts";
 import { bytesOf, quote } from "../terminal/output/text.ts";
-import type { Command, Group } from "./common/frame/command.ts";
-import { type Job, storeCommand } from "./common/job.ts";
-import { ALARM_TYPES, Upkeep } from "./common/wire.ts";
+import type { Command, Group } from "./frame/command.ts";
+import { type Job, storeCommand } from "./frame/job.ts";
 
 type Status = Decoded<typeof StatusResponse> & { readonly endpoint: string };
 type Health = { readonly endpoint: string; readonly health: boolean; readonly took: string; readonly error: string | undefined };

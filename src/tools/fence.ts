@@ -1,12 +1,12 @@
 /** `fence`: stops all writes to an etcd or a Synod, or lets them in again. */
 
+import { flagsAgain } from "../connect/flags-again.ts";
+import { settingLookup } from "../connect/options.ts";
+import { fenceWarning, liftFence, raiseFence } from "../mirror/fence.ts";
 import { asTyped } from "../terminal/as-typed.ts";
 import { isSet } from "../terminal/flags.ts";
 import { note, warn } from "../terminal/output/print.ts";
-import { flagsAgain } from "./common/connect/flags-again.ts";
-import { settingLookup } from "./common/connect/options.ts";
-import { type Job, storeCommand } from "./common/job.ts";
-import { fenceWarning, liftFence, raiseFence } from "./mirror/fence.ts";
+import { type Job, storeCommand } from "./frame/job.ts";
 
 /** The last step on the old store before a move. */
 export const fence = storeCommand({

@@ -7,7 +7,7 @@ import { EXIT, refusal } from "../terminal/errors.ts";
 import { type Flags, numberFlag, textFlag } from "../terminal/flags.ts";
 import { fieldLines } from "../terminal/output/go.ts";
 import { show } from "../terminal/output/print.ts";
-import { inputPath, reading, told, warn } from "./common/file-work.ts";
+import { inputPath, reading, told, warn } from "./backup/file-work.ts";
 import { rowsResult } from "./endpoint.ts";
 
 /** Resolves to the exit status. */

@@ -4,15 +4,15 @@ import { isPassing } from "../client/checks.ts";
 import { StoreError } from "../client/error.ts";
 import { backOff, keepAlive, waitFor } from "../client/waiting.ts";
 import { Lease } from "../client/wire/etcd.ts";
+import { outageText } from "../connect/failures.ts";
 import { CliError, EXIT } from "../terminal/errors.ts";
 import { isSet, textFlag, wholeNumber } from "../terminal/flags.ts";
 import { DRY_RUN_FLAG, showDryRun } from "../terminal/output/change.ts";
 import { fieldLines, goMessage, headerLines } from "../terminal/output/go.ts";
 import { note, print } from "../terminal/output/print.ts";
 import { bytesOf, textOf } from "../terminal/output/text.ts";
-import { outageText } from "./common/connect/failures.ts";
-import type { Group } from "./common/frame/command.ts";
-import { storeCommand } from "./common/job.ts";
+import type { Group } from "./frame/command.ts";
+import { storeCommand } from "./frame/job.ts";
 import { leaseOf } from "./keys/requests.ts";
 
 const formats = ["simple", "json", "fields"];

@@ -11,15 +11,15 @@ import { OLDEST, queueOf } from "../client/hold/queue.ts";
 import { Scope } from "../client/scope.ts";
 import { insist, keepAlive, linkedTo, NEVER, waitFor } from "../client/waiting.ts";
 import type { Span } from "../client/wire/keys.ts";
+import { explainRequest } from "../connect/failures.ts";
+import { isClusterRefusal } from "../connect/refusals.ts";
+import { LazyKV } from "../connect/wire.ts";
 import { badArgument, CliError, EXIT, refusal } from "../terminal/errors.ts";
 import { type Flags, isSet, numberFlag, parseTimeout, textFlag } from "../terminal/flags.ts";
 import { bytesOf, textOf } from "../terminal/output/text.ts";
 import { superviseChild } from "../terminal/processes.ts";
 import { interruption } from "../terminal/signals.ts";
-import { explainRequest } from "./common/connect/failures.ts";
-import { isClusterRefusal } from "./common/connect/refusals.ts";
-import { type Job, storeCommand } from "./common/job.ts";
-import { LazyKV } from "./common/wire.ts";
+import { type Job, storeCommand } from "./frame/job.ts";
 import { FORMATS, rangeResult } from "./keys/results.ts";
 
 /** The defaults of etcdctl. */

@@ -3,7 +3,7 @@
 import { messageOf } from "../client/checks.ts";
 import { CliError, EXIT } from "../terminal/errors.ts";
 import { readData } from "../terminal/input/file.ts";
-import type { Command } from "./common/frame/command.ts";
+import type { Command } from "./frame/command.ts";
 
 const { setTimeout: sleep } = process.getBuiltinModule("node:timers/promises");
 

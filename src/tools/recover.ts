@@ -7,12 +7,12 @@ import { basename, dirname, join, resolve, sep } from "node:path";
 import { parseAddress } from "../base/address.ts";
 import { LIMITS } from "../core/server/terms/config.ts";
 import { asTyped } from "../terminal/as-typed.ts";
+import { confirm } from "../terminal/confirm.ts";
 import { badArgument, CliError, EXIT } from "../terminal/errors.ts";
 import { type Flags, isSet, numberFlag, textFlag } from "../terminal/flags.ts";
 import { progressLine } from "../terminal/output/progress.ts";
 import { interruption } from "../terminal/signals.ts";
-import { confirm } from "./common/confirm.ts";
-import { told } from "./common/file-work.ts";
+import { told } from "./backup/file-work.ts";
 
 /** Resolves to the exit status. */
 export async function runRecover(flags: Flags): Promise<number> {

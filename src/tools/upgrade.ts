@@ -2,9 +2,9 @@
 
 import { upgradeTarget } from "../api/operator/levels.ts";
 import { LEVEL_MAX } from "../base/levels.ts";
+import { operatorOptions } from "../connect/client-options.ts";
 import { EXIT, refusal } from "../terminal/errors.ts";
 import { type Flags, textFlag } from "../terminal/flags.ts";
-import { operatorOptions } from "./common/connect/client-options.ts";
 import { Operator } from "./member/operator.ts";
 
 /** How long to wait until the voters have the new level on disk. Milliseconds. */

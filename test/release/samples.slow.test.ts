@@ -12,9 +12,9 @@ import { LEVEL_MAX } from "../../src/base/levels.ts";
 import { temporaryFolder } from "../../src/base/testing/temporary-folder.ts";
 import { Caller } from "../../src/client/calls/caller.ts";
 import { KV } from "../../src/client/wire/etcd.ts";
+import { methodOf } from "../../src/connect/admin-client.ts";
 import { startServer } from "../../src/main/embedded/index.ts";
 import type { ServerOptions } from "../../src/main/embedded/types.ts";
-import { methodOf } from "../../src/tools/common/admin-client.ts";
 import { freePorts, synod } from "../support/processes.ts";
 import { RELEASES } from "../support/release.ts";
 import {

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.ts";
 import type { Caller } from "../../src/client/calls/caller.ts";
 import { Lease } from "../../src/client/wire/etcd.ts";
+import { methodOf } from "../../src/connect/admin-client.ts";
 import { LEASE_TIMING } from "../../src/core/kv/leases/beats.ts";
-import { methodOf } from "../../src/tools/common/admin-client.ts";
 import { BURST, bytesOf, type ReadPair as Pair, pairsAt, SESSION_WRITE, textOf, type Written } from "./sample.ts";
 
 /** Older sessions have no secret, so their tokens are refused after the upgrade. */

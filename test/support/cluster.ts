@@ -9,7 +9,7 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { StatusResponse } from "../../src/api/gen/admin_pb.ts";
 import { type Client, type ConnectOptions, connect } from "../../src/client/index.ts";
-import { AdminClient, type AdminOptions } from "../../src/tools/common/admin-client.ts";
+import { AdminClient, type AdminOptions } from "../../src/connect/admin-client.ts";
 import { Load, type LoadOptions } from "./load.ts";
 import { NativeClient, type NativeOptions } from "./native-client.ts";
 import { freePorts, SECRET } from "./processes.ts";

@@ -8,7 +8,7 @@ import { createHash, randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { AwsClient } from "../../src/tools/archive/bucket/libraries.ts";
+import { AwsClient } from "../../src/archive/bucket/libraries.ts";
 import { ending, freePorts, NO_AWS, startLogged } from "./processes.ts";
 import { until } from "./wait.ts";
 

@@ -6,10 +6,10 @@ import { SessionWriter } from "../../src/client/calls/session.ts";
 import { StoreError } from "../../src/client/error.ts";
 import { keepAlive } from "../../src/client/waiting.ts";
 import type { Method } from "../../src/client/wire/protobuf.ts";
+import { methodOf } from "../../src/connect/admin-client.ts";
 import type { CallStatus } from "../../src/grpc/channel.ts";
 import { type Metadata, metadataGet } from "../../src/grpc/terms/metadata.ts";
 import { GRPC_STATUS } from "../../src/grpc/terms/status.ts";
-import { methodOf } from "../../src/tools/common/admin-client.ts";
 
 export type NativeOptions = {
   readonly endpoints: readonly string[];

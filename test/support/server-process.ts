@@ -2,7 +2,7 @@
 import type { ChildProcess } from "node:child_process";
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import type { StatusResponse } from "../../src/api/gen/admin_pb.ts";
-import type { AdminClient } from "../../src/tools/common/admin-client.ts";
+import type { AdminClient } from "../../src/connect/admin-client.ts";
 import { type Elsewhere, type Ending, ending, startSynod } from "./processes.ts";
 import { within } from "./wait.ts";
 

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { Caller } from "../../src/client/calls/caller.ts";
 import { StoreError } from "../../src/client/error.ts";
-import { AdminClient, methodOf } from "../../src/tools/common/admin-client.ts";
+import { AdminClient, methodOf } from "../../src/connect/admin-client.ts";
 import { ending, freePorts, SECRET, spawnSynod } from "./processes.ts";
 import { serverTimeouts } from "./timeouts.ts";
 import { until, within } from "./wait.ts";

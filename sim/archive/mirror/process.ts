@@ -1,10 +1,10 @@
 /** One run of the real mirror on simulated ports. After its end, nothing that it waits for happens. */
 
 import { NEVER } from "../../../src/client/waiting.ts";
-import { mirrorExactly } from "../../../src/tools/mirror/exact.ts";
-import type { PACE } from "../../../src/tools/mirror/mirror.ts";
-import type { Ports } from "../../../src/tools/mirror/ports.ts";
-import { mirrorMetrics, newMirrorStatus } from "../../../src/tools/mirror/status.ts";
+import { mirrorExactly } from "../../../src/mirror/exact.ts";
+import type { PACE } from "../../../src/mirror/mirror.ts";
+import type { Ports } from "../../../src/mirror/ports.ts";
+import { mirrorMetrics, newMirrorStatus } from "../../../src/mirror/status.ts";
 import { type Host, SimCaller } from "./caller.ts";
 import type { SimCluster } from "./cluster.ts";
 

@@ -1,7 +1,7 @@
 /** One seed: an operator moves a cluster by the manual, more or less, while faults come. A stop must have a cause in the story. */
 import assert from "node:assert/strict";
 import { StoreError } from "../../../src/client/error.ts";
-import { PACE } from "../../../src/tools/mirror/mirror.ts";
+import { PACE } from "../../../src/mirror/mirror.ts";
 import { GRAVE, PASSING } from "./faults.ts";
 import { keepWriting } from "./load.ts";
 import { Stage, type Tally } from "./stage.ts";

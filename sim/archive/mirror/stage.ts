@@ -2,7 +2,7 @@
 
 import { leaseId } from "../../../src/core/kv/model.ts";
 import { bytes } from "../../../src/core/kv/testing/kit.ts";
-import { PACE } from "../../../src/tools/mirror/mirror.ts";
+import { PACE } from "../../../src/mirror/mirror.ts";
 import { World } from "../world.ts";
 import { type Member, Network, SimCluster } from "./cluster.ts";
 import { Judge } from "./judge.ts";

@@ -9,7 +9,7 @@ import { type Member, SimCluster } from "./cluster.ts";
 import { Stage } from "./stage.ts";
 import { SimStore } from "./store.ts";
 
-const SOURCES = new URL("../../../src/tools/mirror/", import.meta.url);
+const SOURCES = new URL("../../../src/mirror/", import.meta.url);
 const STEP_MS = 75_000;
 
 /** How far the move has come when the cause strikes. */

@@ -10,7 +10,7 @@ import type { Command } from "../../../src/core/kv/operations/command.ts";
 import type { Reply } from "../../../src/core/kv/operations/reply.ts";
 import { Store } from "../../../src/core/kv/store.ts";
 import { eventsOf, keysOfLease, run } from "../../../src/core/kv/testing/kit.ts";
-import type { RevisionSlice } from "../../../src/tools/common/follow/cluster.ts";
+import type { RevisionSlice } from "../../../src/follow/cluster.ts";
 import type { World } from "../world.ts";
 
 export type Author = "client" | "mirror" | "expiry";

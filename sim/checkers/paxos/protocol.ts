@@ -3,6 +3,7 @@
  * replicas write, send and decide, across restarts. It must never change a replica.
  */
 import { present } from "../../../src/base/assert.ts";
+import type { Operation } from "../../../src/linearizability/operation.ts";
 import type { ReplicaState } from "../../../src/paxos/replica.ts";
 import { currentConfiguration, hasSkippedSnapshot, needsSnapshot } from "../../../src/paxos/safety/log.ts";
 import { type Ballot, equalBallots } from "../../../src/paxos/terms/ballot.ts";
@@ -33,7 +34,6 @@ import {
   readFloor,
 } from "../../../src/paxos/testing/invariants/cluster.ts";
 import { isSameConfiguration, settledFault } from "../../../src/paxos/testing/invariants/configuration.ts";
-import type { Operation } from "../../../src/tools/common/linearizability/operation.ts";
 import type { Tally } from "../../engine/tally.ts";
 import { type Observer, Violation } from "../../observer.ts";
 import type { Policy } from "../../scenario/scenario.ts";

@@ -3,10 +3,10 @@
  * §7.1, invariants 41 to 43). It must never change a replica.
  */
 
+import type { Operation } from "../../../src/linearizability/operation.ts";
 import type { ReplicaState } from "../../../src/paxos/replica.ts";
 import type { Effect } from "../../../src/paxos/terms/effect.ts";
 import type { ReplicaId, Slot } from "../../../src/paxos/terms/ids.ts";
-import type { Operation } from "../../../src/tools/common/linearizability/operation.ts";
 import type { Tally } from "../../engine/tally.ts";
 import { Violation } from "../../observer.ts";
 import type { DiskPast } from "./recovered.ts";

@@ -4,7 +4,7 @@
 import { equalBytes } from "../../../src/base/bytes.ts";
 import type { KvStore } from "../../../src/core/kv/kv-store.ts";
 import { FIRST_KEY, OPEN_END, type Pair } from "../../../src/core/kv/model.ts";
-import type { Operation } from "../../../src/tools/common/linearizability/operation.ts";
+import type { Operation } from "../../../src/linearizability/operation.ts";
 import type { Model } from "../../model/model.ts";
 import { describeOperation } from "../../narrate/words.ts";
 import { Violation } from "../../observer.ts";

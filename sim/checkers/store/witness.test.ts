@@ -4,7 +4,7 @@
 import { equal, throws } from "node:assert/strict";
 import { test } from "node:test";
 import type { Command } from "../../../src/core/kv/operations/command.ts";
-import type { Input, Operation, Output } from "../../../src/tools/common/linearizability/operation.ts";
+import type { Input, Operation, Output } from "../../../src/linearizability/operation.ts";
 import type { Violation } from "../../observer.ts";
 import { applyEffect, cas, type Entry, payloadOf, put, register, remove } from "./testing/log.ts";
 import { WitnessChecker } from "./witness.ts";

@@ -7,9 +7,9 @@
  */
 
 import { SESSIONS_MAX } from "../../../src/core/kv/limits.ts";
+import type { Input, Operation, Output } from "../../../src/linearizability/operation.ts";
 import type { Batch } from "../../../src/paxos/terms/batch.ts";
 import type { Effect, Event } from "../../../src/paxos/terms/effect.ts";
-import type { Input, Operation, Output } from "../../../src/tools/common/linearizability/operation.ts";
 import { describeInput, describeOperation, seconds } from "../../narrate/words.ts";
 import { type Exchange, type Observer, Violation } from "../../observer.ts";
 import { THIS_LEVEL } from "../../scenario/scenario.ts";

@@ -4,7 +4,7 @@ import { after, test } from "node:test";
 import { create } from "@bufbuild/protobuf";
 import { status } from "@grpc/grpc-js";
 import { FakeFailure, freePort, startFakeServer } from "../../client/testing/fake-server.ts";
-import { AdminClient } from "../../tools/common/admin-client.ts";
+import { AdminClient } from "../../connect/admin-client.ts";
 import { StatusResponseSchema } from "../gen/admin_pb.ts";
 import { gatherStatus } from "./gather.ts";
 import { judge } from "./health.ts";

@@ -1,20 +1,20 @@
 /** `synod archive changes`. It prints as it reads, so `head` ends it early. */
 
+import { newestTimeline, type Timeline } from "../../archive/format/catalog.ts";
+import { completeMsOf, type LastHeaders, readLastHeaders } from "../../archive/read/age.ts";
+import { type Change, changesOf } from "../../archive/read/changes.ts";
+import { DOUBT_MS_MAX, describeGap, gapsOf, mayOverlap, type Period, periodOf } from "../../archive/read/gaps.ts";
+import { isoTime, timelinesNamed } from "../../archive/read/point.ts";
+import type { ArchiveReader } from "../../archive/read/reader.ts";
+import { BrokenLog } from "../../archive/read/replay.ts";
 import { formatDuration } from "../../base/quantities.ts";
 import { badArgument, CliError, EXIT } from "../../terminal/errors.ts";
 import { type Flags, numberFlag, textFlag } from "../../terminal/flags.ts";
 import { note, print } from "../../terminal/output/print.ts";
 import { clearProgress } from "../../terminal/output/progress.ts";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
-import { newestTimeline, type Timeline } from "./format/catalog.ts";
 import { openFor } from "./open.ts";
 import { timeFlag } from "./options.ts";
-import { completeMsOf, type LastHeaders, readLastHeaders } from "./read/age.ts";
-import { type Change, changesOf } from "./read/changes.ts";
-import { DOUBT_MS_MAX, describeGap, gapsOf, mayOverlap, type Period, periodOf } from "./read/gaps.ts";
-import { isoTime, timelinesNamed } from "./read/point.ts";
-import type { ArchiveReader } from "./read/reader.ts";
-import { BrokenLog } from "./read/replay.ts";
 
 export async function runChanges([url = "", prefix = ""]: readonly string[], flags: Flags): Promise<number> {
   const [sinceMs = 0, untilMs = Number.POSITIVE_INFINITY] = [timeFlag(flags, "since"), timeFlag(flags, "until")];

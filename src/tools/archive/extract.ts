@@ -1,5 +1,10 @@
 /** `synod archive extract`. */
 import { resolve } from "node:path";
+import { UNKNOWN_TTL_SECONDS } from "../../archive/format/part.ts";
+import { checkNewFile, snapshotOf, writeNewFile } from "../../archive/read/extract.ts";
+import { describePoint, isoTime } from "../../archive/read/point.ts";
+import { readKeys } from "../../archive/read/state.ts";
+import { chooseUsers, describeUsers } from "../../archive/read/users.ts";
 import { counted } from "../../base/quantities.ts";
 import { CliError, EXIT } from "../../terminal/errors.ts";
 import { type Flags, isSet, textFlag } from "../../terminal/flags.ts";
@@ -7,12 +12,7 @@ import { pipeFor } from "../../terminal/output/pipe.ts";
 import { note, show } from "../../terminal/output/print.ts";
 import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
 import { interruption } from "../../terminal/signals.ts";
-import { UNKNOWN_TTL_SECONDS } from "./format/part.ts";
 import { openFor, pointFor } from "./open.ts";
-import { checkNewFile, snapshotOf, writeNewFile } from "./read/extract.ts";
-import { describePoint, isoTime } from "./read/point.ts";
-import { readKeys } from "./read/state.ts";
-import { chooseUsers, describeUsers } from "./read/users.ts";
 
 const NEXT =
   "Give it to `synod restore` or `synod snapshot restore`. For an etcd: `etcdutl snapshot restore --bump-revision 1000000000 --mark-compacted`.";

@@ -1,5 +1,5 @@
 /** The commands of `synod archive`. Every start of `synod` loads these tables, so they import their code only when they run. */
-import type { Command, Group, Terms } from "../common/frame/command.ts";
+import type { Command, Group, Terms } from "../frame/command.ts";
 
 const URL_ARG: Terms = { "<url>": "the archive: a directory, or s3://bucket/path" };
 

@@ -1,18 +1,18 @@
 /** `synod archive list`. Monitoring reads its exit status. */
 
+import { type Catalog, newestTimeline, type Span, type Timeline } from "../../archive/format/catalog.ts";
+import { completeMsOf, readLastHeaders } from "../../archive/read/age.ts";
+import { repeatedTimes } from "../../archive/read/clock.ts";
+import { formatKeep, keptTimelines, nextExpiry } from "../../archive/read/expiry.ts";
+import { downtimesOf, type Gap, gapsOf } from "../../archive/read/gaps.ts";
+import { describeCause, isoTime } from "../../archive/read/point.ts";
 import { formatBytes, formatDuration } from "../../base/quantities.ts";
 import { CliError, EXIT } from "../../terminal/errors.ts";
 import { type Flags, textFlag } from "../../terminal/flags.ts";
 import { show } from "../../terminal/output/print.ts";
 import { renderTable } from "../../terminal/output/table.ts";
-import { type Catalog, newestTimeline, type Span, type Timeline } from "./format/catalog.ts";
 import { openFor, warnOfStrays } from "./open.ts";
 import { durationFlag } from "./options.ts";
-import { completeMsOf, readLastHeaders } from "./read/age.ts";
-import { repeatedTimes } from "./read/clock.ts";
-import { formatKeep, keptTimelines, nextExpiry } from "./read/expiry.ts";
-import { downtimesOf, type Gap, gapsOf } from "./read/gaps.ts";
-import { describeCause, isoTime } from "./read/point.ts";
 
 const STALE_AFTER_MS = 5 * 60_000;
 const HEADINGS = ["TIMELINE", "REVISIONS", "FROM", "TO", "BASES", "SIZE"];

@@ -1,17 +1,17 @@
 /** Opens an archive for a command that reads it, as its flags say. */
 
+import { openBucket } from "../../archive/bucket/open.ts";
+import { decryptWith } from "../../archive/format/encryption.ts";
+import { SKEW_MS_MAX } from "../../archive/read/clock.ts";
+import { isoTime, NO_HEAD, type Point, resolvePoint } from "../../archive/read/point.ts";
+import { type ArchiveReader, openArchive } from "../../archive/read/reader.ts";
 import { counted } from "../../base/quantities.ts";
 import { pageBytesFor, storeBytesWithin } from "../../core/server/terms/memory.ts";
 import { machineMemoryBytes } from "../../grpc/machine-memory.ts";
 import { type Flags, textFlag } from "../../terminal/flags.ts";
 import { warn } from "../../terminal/output/print.ts";
 import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
-import { openBucket } from "./bucket/open.ts";
-import { decryptWith } from "./format/encryption.ts";
 import { pointFlag } from "./options.ts";
-import { SKEW_MS_MAX } from "./read/clock.ts";
-import { isoTime, NO_HEAD, type Point, resolvePoint } from "./read/point.ts";
-import { type ArchiveReader, openArchive } from "./read/reader.ts";
 
 /** Reads --identity. */
 export async function openFor(url: string, flags: Flags): Promise<ArchiveReader> {

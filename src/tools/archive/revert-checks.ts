@@ -1,13 +1,13 @@
 /** Refuses a revert that is probably not what its user means. Each check throws a `CliError` with status 128. */
 
+import { namesCluster } from "../../archive/format/names.ts";
+import { doubtMsOf } from "../../archive/read/doubt.ts";
+import type { Point } from "../../archive/read/point.ts";
+import type { ArchiveReader } from "../../archive/read/reader.ts";
 import { formatDuration } from "../../base/quantities.ts";
 import { badArgument } from "../../terminal/errors.ts";
 import { type Flags, isSet } from "../../terminal/flags.ts";
-import { namesCluster } from "./format/names.ts";
 import { pointFlag } from "./options.ts";
-import { doubtMsOf } from "./read/doubt.ts";
-import type { Point } from "./read/point.ts";
-import type { ArchiveReader } from "./read/reader.ts";
 
 type Header = { readonly clusterId: bigint; readonly revision: number };
 

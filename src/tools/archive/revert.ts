@@ -1,9 +1,15 @@
 /** `synod archive revert`: plans, asks, writes and reports. It must never write before the user or --yes has confirmed. */
 
+import { describePoint } from "../../archive/read/point.ts";
+import { readState } from "../../archive/read/state.ts";
 import { counted } from "../../base/quantities.ts";
 import { Caller } from "../../client/calls/caller.ts";
 import { KV } from "../../client/wire/etcd.ts";
 import { prefixSpan } from "../../client/wire/keys.ts";
+import { clientOptions } from "../../connect/client-options.ts";
+import { Deletions } from "../../revert/deletions.ts";
+import type { WriterOptions } from "../../revert/writer.ts";
+import { confirm } from "../../terminal/confirm.ts";
 import { EXIT, refusal } from "../../terminal/errors.ts";
 import { type Flags, isSet, textFlag } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output/print.ts";
@@ -11,15 +17,9 @@ import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
 import { ifStdoutFails } from "../../terminal/output/stdout.ts";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
 import { interruption } from "../../terminal/signals.ts";
-import { confirm } from "../common/confirm.ts";
-import { clientOptions } from "../common/connect/client-options.ts";
-import { Deletions } from "../common/revert/deletions.ts";
-import type { WriterOptions } from "../common/revert/writer.ts";
-import { CallerPort } from "../common/revert-port.ts";
-import { keyLines, SAMPLE_KEYS, stepLines, Tally } from "../common/revert-report.ts";
+import { CallerPort } from "../revert/port.ts";
+import { keyLines, SAMPLE_KEYS, stepLines, Tally } from "../revert/report.ts";
 import { openFor, pointFor } from "./open.ts";
-import { describePoint } from "./read/point.ts";
-import { readState } from "./read/state.ts";
 import { type ArchivePlan, planFromArchive } from "./revert/plan.ts";
 import { checkArguments, checkCluster, checkDoubt, isNamed } from "./revert-checks.ts";
 import { checkHistory } from "./revert-history.ts";

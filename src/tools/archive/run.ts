@@ -1,5 +1,13 @@
 /** `synod archive run`. */
+
+import { openBucket } from "../../archive/bucket/open.ts";
+import { encryptTo } from "../../archive/format/encryption.ts";
+import { Archiver } from "../../archive/record/archiver.ts";
+import { metricsText } from "../../archive/record/metrics.ts";
 import { Caller } from "../../client/calls/caller.ts";
+import { clientOptions } from "../../connect/client-options.ts";
+import { etcdCluster } from "../../follow/etcd-cluster.ts";
+import { serveMetrics } from "../../follow/metrics.ts";
 import { NodeClock } from "../../main/adapters/node-clock.ts";
 import { NodeRandom } from "../../main/adapters/node-random.ts";
 import { badArgument, EXIT } from "../../terminal/errors.ts";
@@ -7,14 +15,7 @@ import { type Flags, textFlag } from "../../terminal/flags.ts";
 import { note } from "../../terminal/output/print.ts";
 import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
 import { interruption } from "../../terminal/signals.ts";
-import { clientOptions } from "../common/connect/client-options.ts";
-import { etcdCluster } from "../common/follow/etcd-cluster.ts";
-import { serveMetrics } from "../common/follow/metrics.ts";
-import { openBucket } from "./bucket/open.ts";
-import { encryptTo } from "./format/encryption.ts";
 import { durationFlag } from "./options.ts";
-import { Archiver } from "./record/archiver.ts";
-import { metricsText } from "./record/metrics.ts";
 
 const DAY_MS = 86_400_000;
 /** After a signal, requests to S3 are ended at this time. Kubernetes kills a process after 30 s. */

@@ -1,16 +1,16 @@
 /** `synod archive verify`. */
 
+import { readLastHeaders } from "../../archive/read/age.ts";
+import { describeGap, gapsOf } from "../../archive/read/gaps.ts";
+import { timelinesNamed } from "../../archive/read/point.ts";
+import { Damage } from "../../archive/read/reader.ts";
+import { hasExpiredSince, verifyArchive } from "../../archive/read/verify.ts";
 import { counted, formatBytes } from "../../base/quantities.ts";
 import { CliError, EXIT } from "../../terminal/errors.ts";
 import { type Flags, textFlag } from "../../terminal/flags.ts";
 import { show } from "../../terminal/output/print.ts";
 import { clearProgress } from "../../terminal/output/progress.ts";
 import { openFor, warnOfStrays } from "./open.ts";
-import { readLastHeaders } from "./read/age.ts";
-import { describeGap, gapsOf } from "./read/gaps.ts";
-import { timelinesNamed } from "./read/point.ts";
-import { Damage } from "./read/reader.ts";
-import { hasExpiredSince, verifyArchive } from "./read/verify.ts";
 
 const ATTEMPTS_MAX = 3;
 

@@ -1,15 +1,15 @@
 /** `synod backup`: saves a running store to a file, or verifies such a file. */
 import { resolve } from "node:path";
 import { counted } from "../../base/quantities.ts";
+import { AdminClient } from "../../connect/admin-client.ts";
+import { operatorOptions } from "../../connect/client-options.ts";
 import { badArgument, EXIT } from "../../terminal/errors.ts";
 import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.ts";
 import { type Pipe, pipeFor } from "../../terminal/output/pipe.ts";
 import { progressLine } from "../../terminal/output/progress.ts";
 import { interruption } from "../../terminal/signals.ts";
-import { AdminClient } from "../common/admin-client.ts";
-import { operatorOptions } from "../common/connect/client-options.ts";
-import { inputPath, reading, told, warn } from "../common/file-work.ts";
 import { describeBackup } from "./facts.ts";
+import { inputPath, reading, told, warn } from "./file-work.ts";
 import { Series } from "./series.ts";
 
 /** Scripts look for the word "verified", so only one of these has it. */

@@ -6,9 +6,9 @@ import { isSet, numberFlag, oneOf, parseTimeout, textFlag } from "../../terminal
 import { note, print } from "../../terminal/output/print.ts";
 import { interruption } from "../../terminal/signals.ts";
 import { defragment } from "../alarm-defrag.ts";
-import type { Group } from "../common/frame/command.ts";
-import { type Job, storeCommand } from "../common/job.ts";
 import { missing } from "../endpoint.ts";
+import type { Group } from "../frame/command.ts";
+import { type Job, storeCommand } from "../frame/job.ts";
 import { histogram, type Measured, measure, percentile } from "./load.ts";
 
 const BENCH = { total: 10_000, clients: 64, size: 256 };

@@ -1,10 +1,10 @@
 /** What `synod certs` prints: the files, and commands to paste. It must never print a key or a password. */
 
 import { isLoopback, joinAddress } from "../../base/address.ts";
+import { DEFAULT_DATA_DIR } from "../../connect/local-cluster.ts";
 import { asTyped, shellWord } from "../../terminal/as-typed.ts";
 import { renderTable } from "../../terminal/output/table.ts";
 import { harmless, printable } from "../../terminal/output/text.ts";
-import { DEFAULT_DATA_DIR } from "../common/connect/local-cluster.ts";
 import { isClusterOfUp } from "../up/state.ts";
 import type { Folder, Issued } from "./folder.ts";
 

@@ -10,7 +10,7 @@ import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.ts
 import { note, print, printWith } from "../../terminal/output/print.ts";
 import { renderTextTable } from "../../terminal/output/table.ts";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
-import { storeCommand } from "../common/job.ts";
+import { storeCommand } from "../frame/job.ts";
 import { KeyTree } from "./key-tree.ts";
 import { partsOf, type Spans, withinRights } from "./readable.ts";
 

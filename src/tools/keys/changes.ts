@@ -4,10 +4,10 @@ import type { Caller } from "../../client/calls/caller.ts";
 import { type Page, pagesOf, readPages } from "../../client/store/reads.ts";
 import type { KeyValue, RequestOp } from "../../client/wire/etcd.ts";
 import type { Span } from "../../client/wire/keys.ts";
+import { differencesOf } from "../../revert/differences.ts";
+import type { Step } from "../../revert/plan.ts";
 import type { Change } from "../../terminal/output/change.ts";
 import { bytesOf, textOf } from "../../terminal/output/text.ts";
-import { differencesOf } from "../common/revert/differences.ts";
-import type { Step } from "../common/revert/plan.ts";
 
 /** Stored pairs by the text of their keys. */
 export type Pairs = ReadonlyMap<string, KeyValue>;

@@ -14,7 +14,7 @@ import { ifStdoutFails } from "../../terminal/output/stdout.ts";
 import { bytesOf, textOf } from "../../terminal/output/text.ts";
 import { writeWhole } from "../../terminal/output/whole-file.ts";
 import { runChild } from "../../terminal/processes.ts";
-import { type Job, storeCommand } from "../common/job.ts";
+import { type Job, storeCommand } from "../frame/job.ts";
 import { changesBetween, readPairs, requestFor, type Values, valuesOf } from "./changes.ts";
 import { documentLine, readDocument } from "./document.ts";
 import { spanOf } from "./requests.ts";

@@ -8,7 +8,7 @@ import { type Change, changeLine } from "../../terminal/output/change.ts";
 import { JsonList } from "../../terminal/output/go.ts";
 import { note, printEach, printJson } from "../../terminal/output/print.ts";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
-import { storeCommand } from "../common/job.ts";
+import { storeCommand } from "../frame/job.ts";
 import { readChanges } from "./changes.ts";
 
 /** Goes back to the creation of the key. */

@@ -2,7 +2,7 @@
 import type { Caller } from "../../client/calls/caller.ts";
 import { Denial } from "../../client/calls/denial.ts";
 import { FIRST_KEY, idOf, type Span } from "../../client/wire/keys.ts";
-import { PERMISSION_TYPES, Roles, Users } from "../common/wire.ts";
+import { PERMISSION_TYPES, Roles, Users } from "../../connect/wire.ts";
 
 /** Ranges in the order of their keys. They do not overlap. */
 export type Spans = ReadonlyArray<Required<Span>>;

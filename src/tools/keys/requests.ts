@@ -4,7 +4,7 @@ import { FIRST_KEY, prefixSpan, type Span } from "../../client/wire/keys.ts";
 import { badArgument } from "../../terminal/errors.ts";
 import { camelCase, type Flags, isSet, numberFlag, oneOf, textFlag } from "../../terminal/flags.ts";
 import { bytesOf } from "../../terminal/output/text.ts";
-import type { Input } from "../common/frame/command.ts";
+import type { Input } from "../frame/command.ts";
 
 type Words = Pick<Input, "args" | "flags">;
 

@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { fc } from "../../base/testing/fast-check.ts";
 import { type KeyValue, TxnResponse, WatchResponse } from "../../client/wire/etcd.ts";
 import { decode, encode } from "../../client/wire/protobuf.ts";
+import { LazyTxn } from "../../connect/wire.ts";
 import { fieldLines, goJson, goMessage, headerLines } from "../../terminal/output/go.ts";
-import { LazyTxn } from "../common/wire.ts";
 import { txnResult, watchResult } from "./results.ts";
 
 const bytes = fc.uint8Array({ maxLength: 5 });

@@ -2,12 +2,12 @@
 import { chain } from "../../base/iterables.ts";
 import { EVENT_TYPE, type Event, type KeyValue, PutResponse, WatchResponse } from "../../client/wire/etcd.ts";
 import { encode } from "../../client/wire/protobuf.ts";
+import { LazyDeletion, LazyRange, LazyTxn } from "../../connect/wire.ts";
 import { type Flags, isSet } from "../../terminal/flags.ts";
 import { fieldLines, goJson, goMessage, headerLines, JsonList } from "../../terminal/output/go.ts";
 import type { Line, Result } from "../../terminal/output/print.ts";
 import { renderTextTable } from "../../terminal/output/table.ts";
 import { hexOf, printable, quote, textOf } from "../../terminal/output/text.ts";
-import { LazyDeletion, LazyRange, LazyTxn } from "../common/wire.ts";
 
 /** The formats of every result in this file. */
 export const FORMATS = ["simple", "json", "fields", "protobuf"];

@@ -11,8 +11,8 @@ import { wholeNumber } from "../../terminal/flags.ts";
 import { LINE_BYTES_MAX } from "../../terminal/input/decode.ts";
 import { splitWords } from "../../terminal/input/words.ts";
 import { bytesOf, printable, unquote } from "../../terminal/output/text.ts";
-import type { Command, Input } from "../common/frame/command.ts";
-import { checkArgs, parseWords } from "../common/frame/parse.ts";
+import type { Command, Input } from "../frame/command.ts";
+import { checkArgs, parseWords } from "../frame/parse.ts";
 import { DEL, deleteOf, GET, leaseOf, PUT, putOf, rangeOf } from "./requests.ts";
 
 type NextLine = () => Promise<string | undefined>;

@@ -4,7 +4,7 @@
  */
 import { basename, join } from "node:path";
 import { IS_EXECUTABLE } from "../../package/executable.ts";
-import type { KeepCode } from "../common/frame/run.ts";
+import type { KeepCode } from "../frame/run.ts";
 import { resetHeapFlags, restartWithFlags } from "./flags.ts";
 import { keepCode, load } from "./loader.ts";
 import { programOf } from "./names.ts";

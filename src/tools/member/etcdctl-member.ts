@@ -1,15 +1,15 @@
 /** `member` and `move-leader`, with etcdctl's output. A change whose outcome is unknown must never be sent again. */
 import { Cluster, Maintenance, type Member, MemberList, type ResponseHeader } from "../../client/wire/etcd.ts";
 import { type Decoded, encode } from "../../client/wire/protobuf.ts";
+import { Membership } from "../../connect/wire.ts";
 import { badArgument } from "../../terminal/errors.ts";
 import { isSet, oneOf, textFlag } from "../../terminal/flags.ts";
 import { fieldLines, goMessage, headerLines } from "../../terminal/output/go.ts";
 import type { Result } from "../../terminal/output/print.ts";
 import { quote } from "../../terminal/output/text.ts";
-import type { Group } from "../common/frame/command.ts";
-import { type Job, storeCommand } from "../common/job.ts";
-import { Membership } from "../common/wire.ts";
 import { askAt, endpointsOf, orNote, rowsResult } from "../endpoint.ts";
+import type { Group } from "../frame/command.ts";
+import { type Job, storeCommand } from "../frame/job.ts";
 
 const formats = ["simple", "json"];
 const ONE_MEMBER = { formats, args: { "<id>": "the member's id in hexadecimal, as endpoint status shows it" } };

@@ -6,9 +6,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { StatusResponse } from "../../api/gen/admin_pb.ts";
 import { StartWait } from "../../client/calls/start-wait.ts";
 import { StoreError } from "../../client/error.ts";
-import { AdminClient, type MemberChange, type OperatorRequestOptions } from "../common/admin-client.ts";
-import type { OperatorOptions } from "../common/connect/client-options.ts";
-import { StatusClient } from "../common/connect/status-client.ts";
+import { AdminClient, type MemberChange, type OperatorRequestOptions } from "../../connect/admin-client.ts";
+import type { OperatorOptions } from "../../connect/client-options.ts";
+import { StatusClient } from "../../connect/status-client.ts";
 
 /** The interval between status calls during a wait. Milliseconds. */
 const POLL_MS = 200;

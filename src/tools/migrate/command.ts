@@ -2,8 +2,8 @@
 
 import { badArgument } from "../../terminal/errors.ts";
 import { oneOf } from "../../terminal/flags.ts";
-import type { Command, Terms } from "../common/frame/command.ts";
-import { parseWords } from "../common/frame/parse.ts";
+import type { Command, Terms } from "../frame/command.ts";
+import { parseWords } from "../frame/parse.ts";
 
 const STEPS = ["check", "copy", "switch", "verify", "undo"] as const;
 

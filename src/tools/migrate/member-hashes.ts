@@ -5,10 +5,10 @@
 import type { Caller } from "../../client/calls/caller.ts";
 import { hasCode } from "../../client/checks.ts";
 import { StoreError } from "../../client/error.ts";
+import { Upkeep } from "../../connect/wire.ts";
+import { revisionOf } from "../../mirror/inventory.ts";
 import { refusal } from "../../terminal/errors.ts";
 import { printable } from "../../terminal/output/text.ts";
-import { Upkeep } from "../common/wire.ts";
-import { revisionOf } from "../compare/inventory.ts";
 import { reach, type Source } from "./cluster.ts";
 import type { Peer } from "./task.ts";
 

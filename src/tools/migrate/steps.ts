@@ -11,7 +11,7 @@ import { asTyped, shellWord } from "../../terminal/as-typed.ts";
 import { badArgument, EXIT, refusal } from "../../terminal/errors.ts";
 import { type Flags, isSet, oneOf, textFlag } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output/print.ts";
-import { told } from "../common/file-work.ts";
+import { told } from "../backup/file-work.ts";
 import { connectionTo, withServiceSecret } from "./cluster.ts";
 import { check, copy, verify } from "./copying.ts";
 import { acceptedIn } from "./differences.ts";

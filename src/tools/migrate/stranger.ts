@@ -9,8 +9,8 @@ import { socketPathOf, splitAddress, urlOf } from "../../base/address.ts";
 import { Caller } from "../../client/calls/caller.ts";
 import { messageOf } from "../../client/checks.ts";
 import { KV } from "../../client/wire/etcd.ts";
-import type { ConnectionOptions } from "../common/connect/options.ts";
-import { knock } from "../mirror/ports.ts";
+import type { ConnectionOptions } from "../../connect/options.ts";
+import { knock } from "../../mirror/ports.ts";
 import type { Difference } from "./differences.ts";
 import type { Demand, Service } from "./service.ts";
 

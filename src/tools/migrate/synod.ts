@@ -2,6 +2,8 @@
 import { existsSync, realpathSync } from "node:fs";
 import { formatBytes } from "../../base/quantities.ts";
 import { canShrink, type QuorumSettings } from "../../base/shrinking.ts";
+import { AdminClient } from "../../connect/admin-client.ts";
+import type { ConnectionOptions } from "../../connect/options.ts";
 import type { KvStore } from "../../core/kv/kv-store.ts";
 import { differenceOf, summaryOfStore } from "../../core/offline/state-summary.ts";
 import { lastStateOf, stampOf } from "../../core/offline/stopped-state.ts";
@@ -14,8 +16,6 @@ import { restoreAsFounder } from "../../main/files/last-resort.ts";
 import { reasonOf, refusal } from "../../terminal/errors.ts";
 import { warn } from "../../terminal/output/print.ts";
 import { progressLine } from "../../terminal/output/progress.ts";
-import { AdminClient } from "../common/admin-client.ts";
-import type { ConnectionOptions } from "../common/connect/options.ts";
 import type { Difference } from "./differences.ts";
 import type { Member } from "./member.ts";
 import { checkNamedFiles, checkPeerCertificate, checkSecret } from "./start-checks.ts";

@@ -1,7 +1,7 @@
 /** What a step works with, and what the two stores each contribute to a move. */
 
+import type { ConnectionOptions } from "../../connect/options.ts";
 import type { Summary } from "../../core/offline/state-summary.ts";
-import type { ConnectionOptions } from "../common/connect/options.ts";
 import type { Difference } from "./differences.ts";
 import type { Member } from "./member.ts";
 import type { Copy, Move } from "./move.ts";

@@ -2,20 +2,20 @@
 import { asksForTls, splitAddresses } from "../../base/address.ts";
 import { Caller } from "../../client/calls/caller.ts";
 import { keepAlive } from "../../client/waiting.ts";
+import { flagsAgain } from "../../connect/flags-again.ts";
+import { type ConnectionOptions, flagLookup, type Lookup, settingLookup } from "../../connect/options.ts";
+import { serveMetrics } from "../../follow/metrics.ts";
+import { mirrorExactly } from "../../mirror/exact.ts";
+import { PACE } from "../../mirror/mirror.ts";
+import { realPorts } from "../../mirror/ports.ts";
+import { mirrorMetrics, newMirrorStatus } from "../../mirror/status.ts";
+import { LIFT_SOURCE, LIFT_TARGET } from "../../mirror/stops.ts";
 import { badArgument, CliError } from "../../terminal/errors.ts";
 import { camelCase, parseTimeout, textFlag } from "../../terminal/flags.ts";
 import { note, print } from "../../terminal/output/print.ts";
 import { interruption } from "../../terminal/signals.ts";
-import { destinationLookup, destinationOptions } from "../common/connect/destination.ts";
-import { flagsAgain } from "../common/connect/flags-again.ts";
-import { type ConnectionOptions, flagLookup, type Lookup, settingLookup } from "../common/connect/options.ts";
-import { serveMetrics } from "../common/follow/metrics.ts";
-import type { Job } from "../common/job.ts";
-import { mirrorExactly } from "./exact.ts";
-import { PACE } from "./mirror.ts";
-import { realPorts } from "./ports.ts";
-import { mirrorMetrics, newMirrorStatus } from "./status.ts";
-import { LIFT_SOURCE, LIFT_TARGET } from "./stops.ts";
+import { destinationLookup, destinationOptions } from "../frame/destination.ts";
+import type { Job } from "../frame/job.ts";
 
 const PLAIN_FLAGS = ["prefix", "dest-prefix", "no-dest-prefix", "rev", "max-txn-ops", "dry-run"];
 

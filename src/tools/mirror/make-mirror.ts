@@ -8,17 +8,18 @@ import { type Page, readPages } from "../../client/store/reads.ts";
 import { insist, keepAlive, NEVER } from "../../client/waiting.ts";
 import type { Event, KeyValue } from "../../client/wire/etcd.ts";
 import { prefixSpan } from "../../client/wire/keys.ts";
+import { explainRequest } from "../../connect/failures.ts";
+import { blindTxn } from "../../connect/wire.ts";
+import { isSameCluster } from "../../mirror/same-cluster.ts";
+import { batchesOf } from "../../revert/batches.ts";
 import { badArgument, refusal } from "../../terminal/errors.ts";
 import { camelCase, type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.ts";
 import { type Change, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.ts";
 import { note, print } from "../../terminal/output/print.ts";
 import { ifStdoutFails } from "../../terminal/output/stdout.ts";
 import { bytesOf, textOf } from "../../terminal/output/text.ts";
-import { DESTINATION_FLAGS, destinationOf, explainAtDestination, isSameCluster } from "../common/connect/destination.ts";
-import { explainRequest } from "../common/connect/failures.ts";
-import { storeCommand } from "../common/job.ts";
-import { batchesOf } from "../common/revert/batches.ts";
-import { blindTxn } from "../common/wire.ts";
+import { DESTINATION_FLAGS, destinationOf, explainAtDestination } from "../frame/destination.ts";
+import { storeCommand } from "../frame/job.ts";
 import { Copier, type Write } from "./copier.ts";
 
 /** How often the number of written keys is printed, as in etcdctl. Milliseconds. */

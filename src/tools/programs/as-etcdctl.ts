@@ -1,9 +1,9 @@
 /** The program under the name `etcdctl` (launcher/names.ts). It has those habits of etcdctl that scripts count on and `synodctl` refuses. */
 import { asksForTls } from "../../base/address.ts";
+import { type ConnectionOptions, type Lookup, settingLookup, switchOf } from "../../connect/options.ts";
 import { CliError, EXIT } from "../../terminal/errors.ts";
 import { print, warn } from "../../terminal/output/print.ts";
-import { type ConnectionOptions, type Lookup, settingLookup, switchOf } from "../common/connect/options.ts";
-import type { Command, Group, Program } from "../common/frame/command.ts";
+import type { Command, Group, Program } from "../frame/command.ts";
 
 /** The release of etcdctl whose columns are printed. Scripts choose by it which column to read. */
 const VERSION_LINES = ["etcdctl version: 3.5.30", "API version: 3.5"];

@@ -3,13 +3,13 @@
  * It must never import the code of its own commands at the top: that code is large, and loads when the command runs.
  */
 
+import { DEFAULT_DATA_DIR } from "../../connect/local-cluster.ts";
+import { CONNECTION_FLAGS } from "../../connect/options.ts";
 import { flagOf, SETTINGS, type Setting, settingsBySubject } from "../../main/settings/settings.ts";
 import { ETCD_FLAGS, spellingsOf } from "../../main/settings/sources/etcd/flags.ts";
 import { badArgument } from "../../terminal/errors.ts";
 import { archive } from "../archive/group.ts";
-import { DEFAULT_DATA_DIR } from "../common/connect/local-cluster.ts";
-import { CONNECTION_FLAGS } from "../common/connect/options.ts";
-import type { Command, Group, Program, Terms } from "../common/frame/command.ts";
+import type { Command, Group, Program, Terms } from "../frame/command.ts";
 import { markBootstrapped } from "../mark-bootstrapped.ts";
 import { migrateCommand } from "../migrate/command.ts";
 import { du, top } from "../top/commands.ts";

@@ -5,23 +5,23 @@ import { print } from "../../terminal/output/print.ts";
 import { alarm, defrag } from "../alarm-defrag.ts";
 import { auth, role, user } from "../auth.ts";
 import { bench, check } from "../bench/bench.ts";
-import type { Command } from "../common/frame/command.ts";
-import { compare } from "../compare/compare.ts";
+import { compare } from "../compare.ts";
 import { complete, completion } from "../completion.ts";
 import { context } from "../context.ts";
 import { endpoint } from "../endpoint.ts";
 import { fence } from "../fence.ts";
+import type { Command } from "../frame/command.ts";
 import { ls, tree } from "../keys/browse.ts";
 import { edit } from "../keys/edit.ts";
 import { diff, history } from "../keys/history.ts";
 import { compaction, del, get, put, txn } from "../keys/kv.ts";
-import { revert } from "../keys/revert.ts";
 import { exportKeys, importKeys } from "../keys/transfer.ts";
 import { watch } from "../keys/watch.ts";
 import { lease } from "../lease.ts";
 import { elect, lock } from "../lock.ts";
 import { moveLeader } from "../member/etcdctl-member.ts";
 import { makeMirror } from "../mirror/make-mirror.ts";
+import { revert } from "../revert/revert.ts";
 import { snapshot } from "../snapshot/save.ts";
 
 /** The release of etcdctl whose flags the commands take. */

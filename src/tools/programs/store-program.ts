@@ -1,10 +1,10 @@
 /** `synod` with only the commands that read and write keys. Scripts call them in loops, so it must never import the other commands. */
 
+import { clientOptions } from "../../connect/client-options.ts";
+import { CONNECTION_FLAGS } from "../../connect/options.ts";
+import { explain } from "../../connect/synod-failures.ts";
 import { readVersion } from "../../package/root.ts";
-import { clientOptions } from "../common/connect/client-options.ts";
-import { CONNECTION_FLAGS } from "../common/connect/options.ts";
-import { explain } from "../common/connect/synod-failures.ts";
-import type { Program } from "../common/frame/command.ts";
+import type { Program } from "../frame/command.ts";
 import { COMMANDS } from "./shared-commands.ts";
 
 /** `SYNOD` is this with all commands. */

@@ -3,7 +3,7 @@
 import { onceQuiet, shrinkSmallHeap } from "../../main/adapters/after-start.ts";
 import { collectAsHeapGrows } from "../../main/adapters/heap-growth.ts";
 import { keepThreadPoolAwake } from "../../main/adapters/thread-pool.ts";
-import { type KeepCode, runProgram } from "../common/frame/run.ts";
+import { type KeepCode, runProgram } from "../frame/run.ts";
 import { COMMANDS } from "./shared-commands.ts";
 import { STORE_PROGRAM } from "./store-program.ts";
 

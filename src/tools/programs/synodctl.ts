@@ -1,10 +1,10 @@
 /** `synodctl`: etcdctl's commands and some more, for Synod and for etcd. It must never need anything from the server's package. */
 import { StoreError } from "../../client/error.ts";
+import { explainRequest } from "../../connect/failures.ts";
+import { CONNECTION_FLAGS, connectionOptions, settingLookup } from "../../connect/options.ts";
 import { readVersion } from "../../package/root.ts";
-import { explainRequest } from "../common/connect/failures.ts";
-import { CONNECTION_FLAGS, connectionOptions, settingLookup } from "../common/connect/options.ts";
-import type { Program } from "../common/frame/command.ts";
-import { type KeepCode, runProgram } from "../common/frame/run.ts";
+import type { Program } from "../frame/command.ts";
+import { type KeepCode, runProgram } from "../frame/run.ts";
 import { member } from "../member/etcdctl-member.ts";
 import { asEtcdctl } from "./as-etcdctl.ts";
 import { COMMANDS } from "./shared-commands.ts";

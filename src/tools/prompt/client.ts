@@ -1,9 +1,9 @@
 /** `synod client`: the prompt on a terminal, the same commands from a pipe without one. There a watch outlives the input, unless EXIT ends it. */
 
+import { clientOptions } from "../../connect/client-options.ts";
 import { badArgument, EXIT } from "../../terminal/errors.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { readLine } from "../../terminal/stdin.ts";
-import { clientOptions } from "../common/connect/client-options.ts";
 import { Interpreter } from "./interpreter.ts";
 import { runPiped } from "./piped.ts";
 import { Prompt } from "./prompt.ts";

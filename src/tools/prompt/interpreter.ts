@@ -6,12 +6,12 @@
 import { nearestCommand } from "../../base/suggest.ts";
 import type { StoreClient } from "../../client/client.ts";
 import { KV } from "../../client/wire/etcd.ts";
+import { outageText } from "../../connect/failures.ts";
+import { isServerAway } from "../../connect/refusals.ts";
+import { toCliError } from "../../connect/synod-failures.ts";
 import { CliError, EXIT } from "../../terminal/errors.ts";
 import type { Line } from "../../terminal/output/print.ts";
 import { bytesOf, harmless, printable } from "../../terminal/output/text.ts";
-import { outageText } from "../common/connect/failures.ts";
-import { isServerAway } from "../common/connect/refusals.ts";
-import { toCliError } from "../common/connect/synod-failures.ts";
 import { levelLines, narrowedText, readLevel } from "../keys/browse.ts";
 import { parseLine } from "./parse.ts";
 import { hangUpIfRefused } from "./store.ts";

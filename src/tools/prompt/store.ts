@@ -1,8 +1,8 @@
 /** The client behind a prompt. */
 import { Caller } from "../../client/calls/caller.ts";
 import { StoreClient } from "../../client/client.ts";
-import type { AdminOptions } from "../common/admin-client.ts";
-import { isCertificateRefused } from "../common/connect/refusals.ts";
+import type { AdminOptions } from "../../connect/admin-client.ts";
+import { isCertificateRefused } from "../../connect/refusals.ts";
 
 /** How often an idle prompt looks whether the list of members is due. */
 const MEMBERS_CHECK_MS = 500;

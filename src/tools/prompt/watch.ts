@@ -2,9 +2,9 @@
 import { EventEmitter, once } from "node:events";
 import type { StoreClient } from "../../client/client.ts";
 import { prefixSpan } from "../../client/wire/keys.ts";
+import { toCliError } from "../../connect/synod-failures.ts";
 import { EXIT } from "../../terminal/errors.ts";
 import { bytesOf, harmless } from "../../terminal/output/text.ts";
-import { toCliError } from "../common/connect/synod-failures.ts";
 import { readableLine } from "../keys/watch.ts";
 import { hangUpIfRefused } from "./store.ts";
 

@@ -5,6 +5,7 @@
 
 import { lowestAddress } from "../../base/address.ts";
 import { messageOf } from "../../client/checks.ts";
+import { srvUrls } from "../../connect/srv-records.ts";
 import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.ts";
 import { namesItsMembers, newestConfiguration } from "../../core/server/start/directory-checks.ts";
 import type { ServerConfig } from "../../core/server/terms/config.ts";
@@ -14,7 +15,6 @@ import type { Disk } from "../../main/directory/disk.ts";
 import { type ResolveOptions, resolveServerConfig } from "../../main/settings/server-config.ts";
 import type { Sources } from "../../main/settings/sources/read-sources.ts";
 import { CliError } from "../../terminal/errors.ts";
-import { srvUrls } from "../common/connect/srv-records.ts";
 
 export async function withMembers(
   sources: Sources & ResolveOptions,

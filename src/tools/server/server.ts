@@ -17,7 +17,7 @@ import { readVersion } from "../../package/root.ts";
 import { CliError } from "../../terminal/errors.ts";
 import { type Flags, isSet } from "../../terminal/flags.ts";
 import { HAS_TERMINAL, statusOf } from "../../terminal/signals.ts";
-import { storageError } from "../common/storage-error.ts";
+import { storageError } from "../frame/storage-error.ts";
 
 /** Runs until the server has ended; resolves to its exit status. */
 export async function runServerCommand(text: string | undefined, flags: Flags): Promise<number> {

@@ -8,6 +8,8 @@ import { StoreError } from "../../client/error.ts";
 import type { Bounds } from "../../client/waiting.ts";
 import { KV } from "../../client/wire/etcd.ts";
 import { FIRST_KEY } from "../../client/wire/keys.ts";
+import { explainRequest } from "../../connect/failures.ts";
+import { Upkeep } from "../../connect/wire.ts";
 import type { Metadata } from "../../grpc/terms/metadata.ts";
 import { CliError, fileFailure } from "../../terminal/errors.ts";
 import { isSet } from "../../terminal/flags.ts";
@@ -16,11 +18,9 @@ import { note, print } from "../../terminal/output/print.ts";
 import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
 import { writeWhole } from "../../terminal/output/whole-file.ts";
 import { interruption } from "../../terminal/signals.ts";
-import { explainRequest } from "../common/connect/failures.ts";
-import type { Group } from "../common/frame/command.ts";
-import { type Job, storeCommand } from "../common/job.ts";
-import { Upkeep } from "../common/wire.ts";
 import { missing } from "../endpoint.ts";
+import type { Group } from "../frame/command.ts";
+import { type Job, storeCommand } from "../frame/job.ts";
 
 const ANY_READ = { key: FIRST_KEY, countOnly: true };
 /**

@@ -4,7 +4,7 @@ import { EXIT } from "../../terminal/errors.ts";
 import { type Flags, textFlag } from "../../terminal/flags.ts";
 import { fieldLines, framedTable } from "../../terminal/output/go.ts";
 import { show } from "../../terminal/output/print.ts";
-import { inputPath, reading, told, warn } from "../common/file-work.ts";
+import { inputPath, reading, told, warn } from "../backup/file-work.ts";
 import { sizeText } from "../endpoint.ts";
 
 /** Resolves to the exit status. */

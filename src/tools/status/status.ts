@@ -4,13 +4,13 @@ import { gatherStatus, probing, runs, type ServerRow } from "../../api/operator/
 import { judge } from "../../api/operator/health.ts";
 import { causeCodesOf } from "../../client/calls/call-error.ts";
 import { StoreError } from "../../client/error.ts";
+import { statusOptions } from "../../connect/client-options.ts";
+import { StatusClient } from "../../connect/status-client.ts";
+import { toCliError } from "../../connect/synod-failures.ts";
 import { asTyped } from "../../terminal/as-typed.ts";
 import { EXIT } from "../../terminal/errors.ts";
 import { type Flags, textFlag } from "../../terminal/flags.ts";
 import { painter } from "../../terminal/output/table.ts";
-import { statusOptions } from "../common/connect/client-options.ts";
-import { StatusClient } from "../common/connect/status-client.ts";
-import { toCliError } from "../common/connect/synod-failures.ts";
 import { renderStatus } from "./view.ts";
 
 /** Prints the table. Resolves to 0 only if the cluster is healthy. */

@@ -1,5 +1,5 @@
 /** The command lines of `synod top` and `synod du`. Their code loads when they run. */
-import type { Command } from "../common/frame/command.ts";
+import type { Command } from "../frame/command.ts";
 
 const tools = () => import("../programs/operator-commands.ts");
 const SHARED = { formats: ["auto", "table", "json"], connects: true };

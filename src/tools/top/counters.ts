@@ -8,9 +8,9 @@ import { isHandshakeRefused } from "../../client/calls/call-error.ts";
 import type { Caller } from "../../client/calls/caller.ts";
 import { REFUSED_MS } from "../../client/calls/servers.ts";
 import { hasCode, messageOf } from "../../client/checks.ts";
+import { methodOf } from "../../connect/admin-client.ts";
+import { isServerAway } from "../../connect/refusals.ts";
 import { CliError, EXIT } from "../../terminal/errors.ts";
-import { methodOf } from "../common/admin-client.ts";
-import { isServerAway } from "../common/connect/refusals.ts";
 import type { Sample, Source } from "./source.ts";
 
 export const TRAFFIC = methodOf(Clients.method.traffic);

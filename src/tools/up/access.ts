@@ -5,6 +5,9 @@
 
 import { randomBytes } from "node:crypto";
 import { Caller } from "../../client/calls/caller.ts";
+import type { AdminOptions } from "../../connect/admin-client.ts";
+import { DEFAULT_DATA_DIR } from "../../connect/local-cluster.ts";
+import { Authentication } from "../../connect/wire.ts";
 import { rereadSecret } from "../../main/settings/operator-secret.ts";
 import { openSecretFile, usualSecretFile } from "../../main/settings/secret-file.ts";
 import { resolveServerConfig, showSettings } from "../../main/settings/server-config.ts";
@@ -16,10 +19,7 @@ import { readVersion } from "../../package/root.ts";
 import { asTyped, shellWord } from "../../terminal/as-typed.ts";
 import { readKeyText } from "../../terminal/input/file.ts";
 import { warn } from "../../terminal/output/print.ts";
-import type { AdminOptions } from "../common/admin-client.ts";
-import { DEFAULT_DATA_DIR } from "../common/connect/local-cluster.ts";
-import { storageError } from "../common/storage-error.ts";
-import { Authentication } from "../common/wire.ts";
+import { storageError } from "../frame/storage-error.ts";
 import type { UpPlan } from "./plan.ts";
 import { lackingIn, namesOf, type Protection, protectionOf } from "./protection.ts";
 

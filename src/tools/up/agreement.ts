@@ -4,7 +4,7 @@ import type { StatusResponse } from "../../api/gen/admin_pb.ts";
 import { gatherStatus, type ServerRow } from "../../api/operator/gather.ts";
 import { membersOf } from "../../api/operator/members.ts";
 import { present } from "../../base/assert.ts";
-import type { AdminClient } from "../common/admin-client.ts";
+import type { AdminClient } from "../../connect/admin-client.ts";
 
 const POLL_MS = 100;
 

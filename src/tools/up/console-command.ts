@@ -1,6 +1,7 @@
 /** CONSOLE at the prompt of `synod up`: the link that was printed at the start stops working after 12 hours, or with a logout. */
+
+import type { AdminClient } from "../../connect/admin-client.ts";
 import { newWebAddress } from "../../main/web-address.ts";
-import type { AdminClient } from "../common/admin-client.ts";
 import type { ReplCommand } from "../prompt/interpreter.ts";
 import type { Access } from "./access.ts";
 

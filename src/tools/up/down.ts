@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { codeOf, messageOf } from "../../base/errors.ts";
 import { counted } from "../../base/quantities.ts";
+import { readUpFile, stillRunning } from "../../connect/up-file.ts";
 import { FORMAT_FILE } from "../../core/storage/directory/layout.ts";
 import { lockDirectory } from "../../main/adapters/node-directory-lock.ts";
 import { MEMBER } from "../../main/directory/data-directory.ts";
@@ -13,10 +14,10 @@ import { hasData } from "../../main/settings/has-data.ts";
 import { asTyped } from "../../terminal/as-typed.ts";
 import { CliError, EXIT, refusal } from "../../terminal/errors.ts";
 import { type Flags, isSet } from "../../terminal/flags.ts";
+import { isRunning, type ProcessRecord } from "../../terminal/process-record.ts";
 import { STOP_MS_MAX } from "./cluster.ts";
 import { upDataDir } from "./plan.ts";
-import { isRunning, type ProcessRecord } from "./processes.ts";
-import { readClusterFile, readUpFile, stillRunning, unlockUp, wipe } from "./state.ts";
+import { readClusterFile, unlockUp, wipe } from "./state.ts";
 
 /** `up` waits STOP_MS_MAX for its servers before it kills them, and then needs time to report. */
 const UP_MS_MAX = STOP_MS_MAX + 5000;

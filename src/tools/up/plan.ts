@@ -4,11 +4,11 @@
  */
 import { join, resolve } from "node:path";
 import { canonicalOf, isWildcard, joinAddress, PORT_MAX, parseAddress, parsePort } from "../../base/address.ts";
+import { DEFAULT_CLIENT_PORT, DEFAULT_DATA_DIR, dataDirFlag } from "../../connect/local-cluster.ts";
 import { QUORUM_POLICIES, REPLICAS_MAX } from "../../core/server/terms/config.ts";
 import { quoteText } from "../../main/settings/sources/text-format.ts";
 import { badArgument } from "../../terminal/errors.ts";
 import { type Flags, isSet, textFlag } from "../../terminal/flags.ts";
-import { DEFAULT_CLIENT_PORT, DEFAULT_DATA_DIR, dataDirFlag } from "../common/connect/local-cluster.ts";
 import type { ClusterFile } from "./state.ts";
 
 export type UpPlan = {

@@ -8,9 +8,9 @@ import type { Faults, ToServer, ToSupervisor, Traced, UP_VARIABLE, Warning } fro
 import { argvOf, OWN_PROGRAM } from "../../package/executable.ts";
 import { LAUNCHER } from "../../package/root.ts";
 import { CliError, EXIT } from "../../terminal/errors.ts";
+import { type ProcessRecord, recordOf } from "../../terminal/process-record.ts";
 import { makeDirectories } from "./directories.ts";
 import type { PlannedServer } from "./plan.ts";
-import { type ProcessRecord, recordOf } from "./processes.ts";
 
 /** How a server ended. */
 export type Ending = {

@@ -3,15 +3,15 @@
  * directory against a second `up`. It must never remove a file that it does not know.
  */
 
-import { existsSync, readdirSync, realpathSync, rmdirSync, rmSync, statSync, unlinkSync } from "node:fs";
+import { existsSync, readdirSync, rmdirSync, rmSync, statSync, unlinkSync } from "node:fs";
 import { join } from "node:path";
 import { messageOf } from "../../base/errors.ts";
+import { dataDirFlag, ENDPOINTS_NAME } from "../../connect/local-cluster.ts";
+import { isPositive, parseJson, placeOf, readUpFile, stillRunning, UP_NAME, type UpFile } from "../../connect/up-file.ts";
 import { CliError, EXIT, refusal } from "../../terminal/errors.ts";
-import { readInput } from "../../terminal/input/file.ts";
 import { writeWholeSync } from "../../terminal/output/whole-file.ts";
-import { dataDirFlag, ENDPOINTS_NAME } from "../common/connect/local-cluster.ts";
+import { recordOf } from "../../terminal/process-record.ts";
 import { makeDirectories } from "./directories.ts";
-import { isRunning, type ProcessRecord, recordOf } from "./processes.ts";
 import type { Protection } from "./protection.ts";
 
 /** The content of cluster.json. */
@@ -26,18 +26,10 @@ export type ClusterFile = {
   /** Absent in the files of earlier releases. */
   readonly protection?: Protection;
 };
-/** The content of up.json. */
-export type UpFile = {
-  /** The path and the inode of the directory. A copy has neither. Absent in the files of earlier releases. */
-  readonly place?: readonly string[];
-  readonly up: ProcessRecord;
-  readonly servers: ReadonlyArray<ProcessRecord & { readonly number: number }>;
-};
 
 type Existing = "keep" | "replace";
 
 const CLUSTER_NAME = "cluster.json";
-const UP_NAME = "up.json";
 /** What a killed first start may leave. */
 const OF_UP = /^up\.json|^cluster\.json\.(\w+\.)?part$/;
 /** The default data directories of `synod server` in the same folder, such as `127.0.0.1_9000`. */
@@ -90,25 +82,6 @@ export function writeClusterFile(dataDir: string, file: ClusterFile): void {
       cause: error,
     });
   }
-}
-
-/** The recorded processes; undefined if the file is missing, unreadable, or a copy. */
-export function readUpFile(dataDir: string): UpFile | undefined {
-  const parsed = parseJson(join(dataDir, UP_NAME));
-  return isUpFile(parsed) && placeOf(dataDir).some((sign) => parsed.place?.includes(sign) ?? true) ? parsed : undefined;
-}
-
-function placeOf(dataDir: string): readonly string[] {
-  const { dev, ino } = statSync(dataDir, { bigint: true });
-  return [realpathSync(dataDir), `${dev}:${ino}`];
-}
-
-/** The processes of `file` that still run. */
-export function stillRunning(file: UpFile | undefined): { readonly up: ProcessRecord | undefined; readonly servers: UpFile["servers"] } {
-  return {
-    up: file !== undefined && isRunning(file.up) ? file.up : undefined,
-    servers: file?.servers.filter(isRunning) ?? [],
-  };
 }
 
 /** Throws `CliError` if another `up` runs on `dataDir`, or servers of an earlier one still do. */
@@ -175,29 +148,7 @@ function writeJson(path: string, file: ClusterFile | UpFile, existing: Existing 
   return writeWholeSync(path, `${JSON.stringify(file)}\n`, { mode: 0o666, existing });
 }
 
-function parseJson(path: string): unknown {
-  try {
-    return JSON.parse(readInput(path, "settings").toString());
-  } catch {
-    return undefined; // absent or damaged; the caller decides whether that matters
-  }
-}
-
 function isClusterFile(value: unknown): value is ClusterFile {
   const { format, servers, host, port, paxosPort } = Object(value);
   return format === 1 && typeof host === "string" && [servers, port, paxosPort].every(isPositive);
-}
-
-function isUpFile(value: unknown): value is UpFile {
-  const { up, servers } = Object(value);
-  return isProcess(up) && Array.isArray(servers) && servers.every((server) => isProcess(server) && isPositive(server.number));
-}
-
-function isProcess(value: unknown): boolean {
-  const { pid, token } = Object(value);
-  return isPositive(pid) && typeof token === "string";
-}
-
-function isPositive(value: number): boolean {
-  return Number.isSafeInteger(value) && value > 0;
 }

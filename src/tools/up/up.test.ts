@@ -7,27 +7,18 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { temporaryFolder } from "../../base/testing/temporary-folder.ts";
+import { readUpFile, stillRunning } from "../../connect/up-file.ts";
 import { resolveServerConfig } from "../../main/settings/server-config.ts";
 import { fromText } from "../../main/settings/sources/sources.ts";
 import { resolve } from "../../main/settings/sources/testing/resolve.ts";
 import { CliError } from "../../terminal/errors.ts";
 import type { Flags } from "../../terminal/flags.ts";
+import { isRunning, recordOf } from "../../terminal/process-record.ts";
 import { describeFailedStart, describeReturn } from "./cluster.ts";
 import { describeNumbers, findServer } from "./naming.ts";
 import { clusterFileOf, planUp } from "./plan.ts";
 import { checkPortsFree } from "./ports.ts";
-import { isRunning, recordOf } from "./processes.ts";
-import {
-  type ClusterFile,
-  lockUp,
-  readClusterFile,
-  readUpFile,
-  refuseForeign,
-  stillRunning,
-  wipe,
-  writeClusterFile,
-  writeUpFile,
-} from "./state.ts";
+import { type ClusterFile, lockUp, readClusterFile, refuseForeign, wipe, writeClusterFile, writeUpFile } from "./state.ts";
 
 const SAVED: ClusterFile = { format: 1, servers: 3, host: "127.0.0.1", port: 8000, paxosPort: 9000 };
 

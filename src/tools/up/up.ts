@@ -5,6 +5,8 @@
 
 import { judge } from "../../api/operator/health.ts";
 import { counted } from "../../base/quantities.ts";
+import { AdminClient, type AdminOptions } from "../../connect/admin-client.ts";
+import { dataDirFlag } from "../../connect/local-cluster.ts";
 import { browserNeeds, webAddress } from "../../main/web-address.ts";
 import { asTyped } from "../../terminal/as-typed.ts";
 import { CliError, EXIT, refusal, renderError } from "../../terminal/errors.ts";
@@ -13,8 +15,6 @@ import { renderTable } from "../../terminal/output/table.ts";
 import { harmless } from "../../terminal/output/text.ts";
 import { HAS_TERMINAL } from "../../terminal/signals.ts";
 import { readLine } from "../../terminal/stdin.ts";
-import { AdminClient, type AdminOptions } from "../common/admin-client.ts";
-import { dataDirFlag } from "../common/connect/local-cluster.ts";
 import { Interpreter } from "../prompt/interpreter.ts";
 import { runPiped } from "../prompt/piped.ts";
 import { Prompt } from "../prompt/prompt.ts";

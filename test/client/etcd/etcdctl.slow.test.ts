@@ -2,8 +2,8 @@
 /** `etcdctl` prints the same whether it asks Synod or a real etcd, and `synodctl` prints what `etcdctl` prints. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CONNECTION_FLAGS } from "../../../src/tools/common/connect/options.ts";
-import { ownFlags } from "../../../src/tools/common/frame/command.ts";
+import { CONNECTION_FLAGS } from "../../../src/connect/options.ts";
+import { ownFlags } from "../../../src/tools/frame/command.ts";
 import { member } from "../../../src/tools/member/etcdctl-member.ts";
 import { COMMANDS } from "../../../src/tools/programs/shared-commands.ts";
 import { withCluster } from "../../support/cluster.ts";

@@ -1,8 +1,8 @@
 /** Whoever has only the package `synod` can type each command that docs/operate or printed advice names. */
 import { deepEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { allFlags } from "../../../src/tools/common/frame/command.ts";
-import { findCommand, leadingFlags, syntaxOf } from "../../../src/tools/common/frame/parse.ts";
+import { allFlags } from "../../../src/tools/frame/command.ts";
+import { findCommand, leadingFlags, syntaxOf } from "../../../src/tools/frame/parse.ts";
 import { SYNOD } from "../../../src/tools/programs/program.ts";
 import { readTexts, type Text } from "./texts.ts";
 

@@ -12,9 +12,9 @@ const EXEMPT: Readonly<Record<string, readonly string[]>> = {
     "src/main/settings/open-files.ts",
     "src/terminal/family.ts",
     "src/terminal/inheritance.ts",
-    "src/tools/common/connect/srv-records.ts",
+    "src/connect/srv-records.ts",
     "src/tools/migrate/running-server.ts",
-    "src/tools/up/processes.ts",
+    "src/terminal/process-record.ts",
   ],
   "the package's own files": [
     "src/main/http/web-files.ts",
@@ -22,7 +22,7 @@ const EXEMPT: Readonly<Record<string, readonly string[]>> = {
     "src/tools/launcher/loader.ts",
     "src/tools/programs/synodctl.ts",
   ],
-  "it checks the size first": ["src/tools/archive/bucket/directory.ts"],
+  "it checks the size first": ["src/archive/bucket/directory.ts"],
   "what etcd has written: the segments of its log, and its output in a trial": [
     "src/tools/migrate/etcd.ts",
     "src/tools/migrate/etcd-trial.ts",

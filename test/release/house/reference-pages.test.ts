@@ -4,11 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { metricsText } from "../../../src/archive/record/metrics.ts";
+import { newStatus } from "../../../src/archive/record/status.ts";
 import { LOG_CODES, ROUTINE_LOG_CODES } from "../../../src/base/log-codes.ts";
 import { startServer } from "../../../src/main/embedded/index.ts";
-import { metricsText } from "../../../src/tools/archive/record/metrics.ts";
-import { newStatus } from "../../../src/tools/archive/record/status.ts";
-import { mirrorMetrics, newMirrorStatus } from "../../../src/tools/mirror/status.ts";
+import { mirrorMetrics, newMirrorStatus } from "../../../src/mirror/status.ts";
 import { askHttp } from "../../support/http-ask.ts";
 import { tableOf, writeFigures } from "../../support/page.ts";
 import { readTexts } from "./texts.ts";

@@ -11,9 +11,9 @@ import { parse } from "./syntax.ts";
 import { readTexts, root } from "./texts.ts";
 
 /** Layers below the I/O line; the simulator runs exactly this code. */
-const PURE = /^src\/(base|paxos|core|api|grpc\/terms|tools\/common\/(linearizability|revert))\/|^sim\/(?!cli\/|archive\/|client\/)/;
+const PURE = /^src\/(base|paxos|core|api|grpc\/terms|linearizability|revert)\/|^sim\/(?!cli\/|archive\/|client\/)/;
 /** Layers that are synchronous as well. */
-const SYNCHRONOUS = /^src\/(base|paxos|core\/kv|tools\/common\/linearizability)\//;
+const SYNCHRONOUS = /^src\/(base|paxos|core\/kv|linearizability)\//;
 /** Uses Node where it finds it, for speed alone: nothing else that pure layers do may depend on the runtime. */
 const NATIVE = "src/base/native.ts";
 const IMPURE_NAMES = new Set([
@@ -98,7 +98,7 @@ test("pure layers name no clock, randomness, timer, runtime or locale", () => {
 });
 
 test("the archiver names no clock, randomness or timer but its ports", () => {
-  const recording = production.filter(({ path }) => path.startsWith("src/tools/archive/record/") && !path.endsWith("/metrics.ts"));
+  const recording = production.filter(({ path }) => path.startsWith("src/archive/record/") && !path.endsWith("/metrics.ts"));
   const named = recording.flatMap(({ path, tree }) =>
     /\b(Date|performance|setTimeout|setInterval|randomBytes|Math\.random)\b/.test(tree.text) ? path : [],
   );

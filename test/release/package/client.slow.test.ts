@@ -45,7 +45,7 @@ void main();
 function packCopy(copy: string, destination: string): string {
   for (const path of [
     "packages",
-    ...["base", "client", "grpc", "package", "terminal", "tools"].map((part) => `src/${part}`),
+    ..."base client connect follow grpc mirror package revert terminal tools".split(" ").map((part) => `src/${part}`),
     "scripts",
     "LICENSE",
     "package.json",

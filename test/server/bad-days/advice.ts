@@ -3,7 +3,7 @@
 import { gatherStatus, runs } from "../../../src/api/operator/gather.ts";
 import { judge } from "../../../src/api/operator/health.ts";
 import { explain } from "../../../src/api/operator/verdict.ts";
-import { StatusClient } from "../../../src/tools/common/connect/status-client.ts";
+import { StatusClient } from "../../../src/connect/status-client.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { pause } from "../../support/wait.ts";
 

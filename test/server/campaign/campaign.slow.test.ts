@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { seedPrng } from "../../../src/base/prng.ts";
 import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
-import type { Operation } from "../../../src/tools/common/linearizability/operation.ts";
+import type { Operation } from "../../../src/linearizability/operation.ts";
 import { withCluster } from "../../support/cluster.ts";
 import { whyNoNamespaces } from "../../support/cut-network.ts";
 import { ending, startProgram } from "../../support/processes.ts";

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { StoreError } from "../../../src/client/error.ts";
-import type { AdminClient } from "../../../src/tools/common/admin-client.ts";
+import type { AdminClient } from "../../../src/connect/admin-client.ts";
 import type { Cluster } from "../../support/cluster.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { pause, until } from "../../support/wait.ts";

@@ -10,7 +10,7 @@ import { MICROS_A_SECOND } from "../../../src/base/time.ts";
 import { Caller } from "../../../src/client/calls/caller.ts";
 import { StoreClient } from "../../../src/client/client.ts";
 import { type ConnectOptions, StoreError } from "../../../src/client/index.ts";
-import type { Input, Operation, Output } from "../../../src/tools/common/linearizability/operation.ts";
+import type { Input, Operation, Output } from "../../../src/linearizability/operation.ts";
 import type { Cluster } from "../../support/cluster.ts";
 import { eachOf, pause, until } from "../../support/wait.ts";
 

@@ -6,8 +6,8 @@
 import { appendFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Client } from "../../../src/client/index.ts";
-import { formatOperation } from "../../../src/tools/common/linearizability/history-format.ts";
-import type { Operation } from "../../../src/tools/common/linearizability/operation.ts";
+import { formatOperation } from "../../../src/linearizability/history-format.ts";
+import type { Operation } from "../../../src/linearizability/operation.ts";
 import { synod } from "../../support/processes.ts";
 import { eachOf } from "../../support/wait.ts";
 import type { Window } from "./recorders.ts";

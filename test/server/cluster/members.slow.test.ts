@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { AdminClient } from "../../../src/tools/common/admin-client.ts";
+import { AdminClient } from "../../../src/connect/admin-client.ts";
 import { type Cluster, withCluster } from "../../support/cluster.ts";
 import { ending, freePorts, type RunResult, spawnSynod, startSynod, synod } from "../../support/processes.ts";
 import { until } from "../../support/wait.ts";

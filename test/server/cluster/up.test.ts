@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import type { StatusResponse } from "../../../src/api/gen/admin_pb.ts";
 import { connect } from "../../../src/client/index.ts";
-import { AdminClient } from "../../../src/tools/common/admin-client.ts";
+import { AdminClient } from "../../../src/connect/admin-client.ts";
 import { ending, freePorts, spawnSynod, synod } from "../../support/processes.ts";
 import { until, within } from "../../support/wait.ts";
 

@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { openBucket } from "../../../src/tools/archive/bucket/open.ts";
+import { openBucket } from "../../../src/archive/bucket/open.ts";
 import { freePorts, startLogged, synod } from "../../support/processes.ts";
 import { until, within } from "../../support/wait.ts";
 import { FakeAws, SECRETS } from "./fake-aws.ts";

@@ -9,7 +9,7 @@ import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { inspect } from "node:util";
-import { type Bucket, openBucket } from "../../../src/tools/archive/bucket/open.ts";
+import { type Bucket, openBucket } from "../../../src/archive/bucket/open.ts";
 import { synod } from "../../support/processes.ts";
 import { until, within } from "../../support/wait.ts";
 import { FakeAws, HOUR_MS, SECRETS, WEB_TOKEN } from "./fake-aws.ts";

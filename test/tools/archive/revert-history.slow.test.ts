@@ -6,7 +6,7 @@
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { cpSync, readdirSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
-import { parseName } from "../../../src/tools/archive/format/names.ts";
+import { parseName } from "../../../src/archive/format/names.ts";
 import { ArchiverProcess } from "../../support/archiver.ts";
 import { type RunResult, synod } from "../../support/processes.ts";
 import { type Servers, testOnBoth } from "../../support/stores.ts";

@@ -8,7 +8,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "../../../src/client/index.ts";
-import { AdminClient } from "../../../src/tools/common/admin-client.ts";
+import { AdminClient } from "../../../src/connect/admin-client.ts";
 import { withCluster } from "../../support/cluster.ts";
 import { ending, freePorts, startSynod, synod } from "../../support/processes.ts";
 import { until } from "../../support/wait.ts";

@@ -3,7 +3,7 @@
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { splitAddress } from "../../../src/base/address.ts";
-import { findLocalServers } from "../../../src/tools/common/connect/local-cluster.ts";
+import { findLocalServers } from "../../../src/connect/local-cluster.ts";
 import { synod } from "../../support/processes.ts";
 import { Up } from "../../support/up.ts";
 import { until } from "../../support/wait.ts";

@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readdirSync, readlinkSync, rmSync, writeFileSy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { loadInventory, saveInventory } from "../../../src/tools/compare/inventory.ts";
+import { loadInventory, saveInventory } from "../../../src/mirror/inventory.ts";
 import { until } from "../../support/wait.ts";
 
 const OPEN_FILES = "/proc/self/fd";

@@ -3,9 +3,9 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { Caller } from "../../../src/client/calls/caller.ts";
-import { etcdCluster } from "../../../src/tools/common/follow/etcd-cluster.ts";
-import { type Change, ChangeBuilder } from "../../../src/tools/mirror/change.ts";
-import { chainOf, TXN } from "../../../src/tools/mirror/requests.ts";
+import { etcdCluster } from "../../../src/follow/etcd-cluster.ts";
+import { type Change, ChangeBuilder } from "../../../src/mirror/change.ts";
+import { chainOf, TXN } from "../../../src/mirror/requests.ts";
 import { LACKS_ETCD } from "../../support/etcd.ts";
 import { eachOf } from "../../support/wait.ts";
 import { Run } from "./run.ts";

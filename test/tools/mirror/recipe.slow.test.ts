@@ -10,7 +10,7 @@ import { pipeline } from "node:stream";
 import { after, test } from "node:test";
 import { splitAddress } from "../../../src/base/address.ts";
 import { connect } from "../../../src/client/index.ts";
-import { REMEDIES, stop } from "../../../src/tools/mirror/stops.ts";
+import { REMEDIES, stop } from "../../../src/mirror/stops.ts";
 import { LACKS_ETCDCTL } from "../../client/etcd/etcdctl.ts";
 import { LACKS_ETCD } from "../../support/etcd.ts";
 import { askHttp } from "../../support/http-ask.ts";

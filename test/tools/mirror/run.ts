@@ -2,11 +2,11 @@
 import { match } from "node:assert/strict";
 import { Caller } from "../../../src/client/calls/caller.ts";
 import { keepAlive } from "../../../src/client/waiting.ts";
-import { mirrorExactly } from "../../../src/tools/mirror/exact.ts";
-import { PACE } from "../../../src/tools/mirror/mirror.ts";
-import { realPorts } from "../../../src/tools/mirror/ports.ts";
-import { newMirrorStatus } from "../../../src/tools/mirror/status.ts";
-import type { REMEDIES } from "../../../src/tools/mirror/stops.ts";
+import { mirrorExactly } from "../../../src/mirror/exact.ts";
+import { PACE } from "../../../src/mirror/mirror.ts";
+import { realPorts } from "../../../src/mirror/ports.ts";
+import { newMirrorStatus } from "../../../src/mirror/status.ts";
+import type { REMEDIES } from "../../../src/mirror/stops.ts";
 import { Hopeless, PATIENCE_MS, until, within } from "../../support/wait.ts";
 import type { Store } from "./stores.ts";
 

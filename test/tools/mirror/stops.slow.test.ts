@@ -6,7 +6,7 @@ import { describe, test } from "node:test";
 import { fileOf } from "../../../src/core/etcd-file/testing/files.ts";
 import { leaseId } from "../../../src/core/kv/model.ts";
 import { Store as StateMachine } from "../../../src/core/kv/store.ts";
-import { REMEDIES } from "../../../src/tools/mirror/stops.ts";
+import { REMEDIES } from "../../../src/mirror/stops.ts";
 import { etcdWithAllChecks, isRecent, LACKS_ETCD } from "../../support/etcd.ts";
 import { runProgram } from "../../support/processes.ts";
 import type { Kind } from "../../support/stores.ts";

@@ -1,7 +1,7 @@
 /** No command of either program can be left out of the runbooks' tests: it is among the lasting ones, or named here. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { type Command, commandsOf, type Group } from "../../../src/tools/common/frame/command.ts";
+import { type Command, commandsOf, type Group } from "../../../src/tools/frame/command.ts";
 import { member } from "../../../src/tools/member/etcdctl-member.ts";
 import { SYNOD } from "../../../src/tools/programs/program.ts";
 import { COMMANDS } from "../../../src/tools/programs/shared-commands.ts";

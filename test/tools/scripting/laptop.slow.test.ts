@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { temporaryFolder } from "../../../src/base/testing/temporary-folder.ts";
 import { startCluster, startServer } from "../../../src/main/embedded/index.ts";
-import { processToken } from "../../../src/tools/up/processes.ts";
+import { processToken } from "../../../src/terminal/process-record.ts";
 import { refuseForeign } from "../../../src/tools/up/state.ts";
 import { runProgram, synod } from "../../support/processes.ts";
 import { Up } from "../../support/up.ts";

@@ -117,7 +117,7 @@ export const ROWS: Readonly<Record<string, Row | string>> = {
   bench: { words: "--total 20 --clients 2" },
   "check perf": "its status depends on the machine's speed; it takes signals as bench does",
   "check datascale": "it only says that it is missing",
-  "check-history": { words: '"$ROOT"src/tools/common/linearizability/testdata/good.jsonl', isLocal: true },
+  "check-history": { words: '"$ROOT"src/linearizability/testdata/good.jsonl', isLocal: true },
   sim: "it would build the checkout anew; it starts its programs as watch does",
   certs: {
     words: "--dir out/c",

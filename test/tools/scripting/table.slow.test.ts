@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { commandsOf } from "../../../src/tools/common/frame/command.ts";
+import { commandsOf } from "../../../src/tools/frame/command.ts";
 import { SYNOD } from "../../../src/tools/programs/program.ts";
 import { askHttp } from "../../support/http-ask.ts";
 import { pause, until } from "../../support/wait.ts";

@@ -3,12 +3,12 @@
  * nothing that a reload would need: the history tells what is still missing.
  */
 import { messageOf } from "../../../../src/base/errors.ts";
-import { deleteFolder, type FolderOutcome, type Listing, listFolder } from "../../../../src/tools/common/revert/delete-folder.ts";
-import { Deletions, WatchLost } from "../../../../src/tools/common/revert/deletions.ts";
-import { type Past, type PastDeletion, planBringBack, readPast } from "../../../../src/tools/common/revert/past-deletions.ts";
-import type { Plan, Step } from "../../../../src/tools/common/revert/plan.ts";
-import { readRevision, type Span } from "../../../../src/tools/common/revert/port.ts";
-import { type Outcome, RevertWriter } from "../../../../src/tools/common/revert/writer.ts";
+import { deleteFolder, type FolderOutcome, type Listing, listFolder } from "../../../../src/revert/delete-folder.ts";
+import { Deletions, WatchLost } from "../../../../src/revert/deletions.ts";
+import { type Past, type PastDeletion, planBringBack, readPast } from "../../../../src/revert/past-deletions.ts";
+import type { Plan, Step } from "../../../../src/revert/plan.ts";
+import { readRevision, type Span } from "../../../../src/revert/port.ts";
+import { type Outcome, RevertWriter } from "../../../../src/revert/writer.ts";
 import type { Members } from "../../../members/members.ts";
 import { PagePort } from "./page-port.ts";
 

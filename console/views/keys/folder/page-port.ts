@@ -22,7 +22,7 @@ import {
   type Txn,
   type TxnAnswer,
   type WatchRequest,
-} from "../../../../src/tools/common/revert/port.ts";
+} from "../../../../src/revert/port.ts";
 import { CallError, CODE, hasServerCode } from "../../../members/call-error.ts";
 import type { Members } from "../../../members/members.ts";
 import { afterRunning } from "../../../members/patience.ts";

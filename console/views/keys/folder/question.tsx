@@ -1,8 +1,8 @@
 /** The preview of a change to a folder, its question, and then its progress. The harmless button has the focus, and Escape presses it. */
 import type { JSX, TargetedEvent } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import type { Listing } from "../../../../src/tools/common/revert/delete-folder.ts";
-import type { PastDeletion } from "../../../../src/tools/common/revert/past-deletions.ts";
+import type { Listing } from "../../../../src/revert/delete-folder.ts";
+import type { PastDeletion } from "../../../../src/revert/past-deletions.ts";
 import { counted, countText } from "../../../parts/format.ts";
 import type { FolderJob, Preview, Restore } from "./folder-job.ts";
 import { KeyList, Problem } from "./result.tsx";

@@ -1,8 +1,8 @@
 /** How a change to a folder has ended. */
 import type { JSX } from "preact";
-import type { FolderOutcome } from "../../../../src/tools/common/revert/delete-folder.ts";
-import type { Step } from "../../../../src/tools/common/revert/plan.ts";
-import type { Outcome } from "../../../../src/tools/common/revert/writer.ts";
+import type { FolderOutcome } from "../../../../src/revert/delete-folder.ts";
+import type { Step } from "../../../../src/revert/plan.ts";
+import type { Outcome } from "../../../../src/revert/writer.ts";
 import { counted, countText } from "../../../parts/format.ts";
 import { nameOf, textOf } from "../../../parts/key-name.ts";
 import type { Restore, State } from "./folder-job.ts";

@@ -8,10 +8,10 @@ import { readPages } from "../../../client/store/reads.ts";
 import type { KeyValue } from "../../../client/wire/etcd.ts";
 import type { Span } from "../../../client/wire/keys.ts";
 import type { Pair } from "../../../core/kv/model.ts";
+import { isSame } from "../../../revert/differences.ts";
+import { currentPages } from "../../../revert/plan.ts";
 import { textOf } from "../../../terminal/output/text.ts";
-import { isSame } from "../../common/revert/differences.ts";
-import { currentPages } from "../../common/revert/plan.ts";
-import { CallerPort } from "../../common/revert-port.ts";
+import { CallerPort } from "../../revert/port.ts";
 import { type Earlier, keysOf } from "./plan.ts";
 
 /** The keys of `span` as the archive has them at `revision`, which the cluster must have reached. */

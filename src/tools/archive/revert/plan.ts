@@ -4,9 +4,9 @@ import { compareBytes } from "../../../base/compare-bytes.ts";
 import type { Caller } from "../../../client/calls/caller.ts";
 import { Lease } from "../../../client/wire/etcd.ts";
 import type { KvStore } from "../../../core/kv/kv-store.ts";
-import { inGroups } from "../../common/in-groups.ts";
-import { type Plan, type PlanOptions, planRevert, type Step } from "../../common/revert/plan.ts";
-import type { Entry, Span, StorePort } from "../../common/revert/port.ts";
+import { inGroups } from "../../../mirror/in-groups.ts";
+import { type Plan, type PlanOptions, planRevert, type Step } from "../../../revert/plan.ts";
+import type { Entry, Span, StorePort } from "../../../revert/port.ts";
 
 /** Calls at a time, when asking whether leases live. */
 const LEASE_CALLS_MAX = 32;

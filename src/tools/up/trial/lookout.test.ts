@@ -1,7 +1,7 @@
 /** The lookout on a machine where answers take long. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { AdminClient } from "../../common/admin-client.ts";
+import type { AdminClient } from "../../../connect/admin-client.ts";
 import type { Cluster } from "../cluster.ts";
 import { Lookout } from "./lookout.ts";
 

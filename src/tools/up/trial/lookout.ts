@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { StatusResponse } from "../../../api/gen/admin_pb.ts";
 import { membersOf, newestOf } from "../../../api/operator/members.ts";
-import type { AdminClient } from "../../common/admin-client.ts";
+import type { AdminClient } from "../../../connect/admin-client.ts";
 import type { Cluster } from "../cluster.ts";
 
 const LOOK_EVERY_MS = 250;

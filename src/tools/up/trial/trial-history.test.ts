@@ -1,9 +1,9 @@
 /** Tests the writing client's history: it finds lost writes, stays bounded, and can be checked by other tools. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkHistory } from "../../common/linearizability/check.ts";
-import { HistoryReader } from "../../common/linearizability/history-format.ts";
-import type { Operation } from "../../common/linearizability/operation.ts";
+import { checkHistory } from "../../../linearizability/check.ts";
+import { HistoryReader } from "../../../linearizability/history-format.ts";
+import type { Operation } from "../../../linearizability/operation.ts";
 import { TrialHistory } from "./trial-history.ts";
 
 const common = { client: 0, server: 0, outcome: "ok" } as const;

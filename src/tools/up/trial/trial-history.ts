@@ -2,10 +2,10 @@
  * The history of the writing client, checked while it runs and kept for `synod check-history`. Each key belongs to one piece, so old pieces
  * can be dropped. It must never declare a write lost by itself: the linearizability checker decides.
  */
-import { checkHistory } from "../../common/linearizability/check.ts";
-import { explain } from "../../common/linearizability/explain.ts";
-import { formatOperation } from "../../common/linearizability/history-format.ts";
-import type { Operation } from "../../common/linearizability/operation.ts";
+import { checkHistory } from "../../../linearizability/check.ts";
+import { explain } from "../../../linearizability/explain.ts";
+import { formatOperation } from "../../../linearizability/history-format.ts";
+import type { Operation } from "../../../linearizability/operation.ts";
 
 /** The limit for all pieces together, in characters. It lasts some minutes. */
 export const HISTORY_CHARS_MAX = 32 * 1024 * 1024;

@@ -14,7 +14,7 @@ import { resolve } from "../../../../src/main/settings/sources/testing/resolve.t
 import { StartupPort } from "../../../../src/main/startup-port.ts";
 import { Credentials } from "../../../../src/main/tls/credentials.ts";
 import { provideSelfSigned } from "../../../../src/main/tls/self-signed.ts";
-import { findCommand, parseWords } from "../../../../src/tools/common/frame/parse.ts";
+import { findCommand, parseWords } from "../../../../src/tools/frame/parse.ts";
 import { SYNOD } from "../../../../src/tools/programs/program.ts";
 import { freePorts, SECRET } from "../../../support/processes.ts";
 import { until } from "../../../support/wait.ts";

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { temporaryFolder } from "../../../../base/testing/temporary-folder.ts";
 import { LIMITS, type ServerConfig } from "../../../../core/server/terms/config.ts";
 import type { Environment } from "../../../../terminal/flags.ts";
-import { findCommand, parseWords } from "../../../../tools/common/frame/parse.ts";
+import { findCommand, parseWords } from "../../../../tools/frame/parse.ts";
 import { SYNOD } from "../../../../tools/programs/program.ts";
 import { readSources } from "../read-sources.ts";
 import { refusal, resolve, THREE, temporaryFile } from "../testing/resolve.ts";
