@@ -4,20 +4,20 @@
  */
 
 export { runBackup } from "../backup/backup.ts";
-export { runRestore } from "../backup/restore.ts";
-export { runCheckHistory } from "../check-history.ts";
-export { runConsole } from "../console.ts";
-export { runHashkv } from "../hashkv.ts";
+export { runCheckHistory } from "../check-history/check-history.ts";
+export { runConsole } from "../console/console.ts";
 export * from "../member/member.ts";
 export { runClient } from "../prompt/client.ts";
-export { runRecover } from "../recover.ts";
+export { runRecover } from "../recover/recover.ts";
+export { runRestore } from "../restore/restore.ts";
+export { runSnapshotRestore } from "../restore/snapshot-restore.ts";
 export { runConfigShow } from "../server/config-show.ts";
 export { runSim } from "../sim.ts";
-export { runSnapshotRestore } from "../snapshot/restore.ts";
+export { runHashkv } from "../snapshot/hashkv.ts";
 export { runSnapshotStatus } from "../snapshot/status.ts";
 export { runStatus } from "../status/status.ts";
 export { runDu } from "../top/du.ts";
 export { runTop } from "../top/top.ts";
 export { runDown } from "../up/down.ts";
 export { runUp } from "../up/up.ts";
-export { runUpgradeFinish } from "../upgrade.ts";
+export { runUpgradeFinish } from "../upgrade/upgrade.ts";

@@ -8,11 +8,11 @@ import { CONNECTION_FLAGS } from "../../connect/options.ts";
 import { flagOf, SETTINGS, type Setting, settingsBySubject } from "../../main/settings/settings.ts";
 import { ETCD_FLAGS, spellingsOf } from "../../main/settings/sources/etcd/flags.ts";
 import { badArgument } from "../../terminal/errors.ts";
-import { archive } from "../archive/group.ts";
+import { archive } from "../archive/command.ts";
 import type { Command, Group, Program, Terms } from "../frame/command.ts";
 import { markBootstrapped } from "../mark-bootstrapped.ts";
 import { migrateCommand } from "../migrate/command.ts";
-import { du, top } from "../top/commands.ts";
+import { du, top } from "../top/command.ts";
 import { COMMANDS } from "./shared-commands.ts";
 import { STORE_PROGRAM } from "./store-program.ts";
 

@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 
-const LAUNCHER = join(import.meta.dirname, "../../bin/synod.cjs");
-const TESTDATA = join(import.meta.dirname, "../linearizability/testdata");
+const LAUNCHER = join(import.meta.dirname, "../../../bin/synod.cjs");
+const TESTDATA = join(import.meta.dirname, "../../linearizability/testdata");
 const folder = mkdtempSync(join(tmpdir(), "synod-history-"));
 after(() => rmSync(folder, { recursive: true }));
 

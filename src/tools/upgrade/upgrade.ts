@@ -1,11 +1,11 @@
 /** `synod upgrade finish`: raises the cluster's level, which ends the way back to the earlier release. The coordinator checks every member. */
 
-import { upgradeTarget } from "../api/operator/levels.ts";
-import { LEVEL_MAX } from "../base/levels.ts";
-import { operatorOptions } from "../connect/client-options.ts";
-import { EXIT, refusal } from "../terminal/errors.ts";
-import { type Flags, textFlag } from "../terminal/flags.ts";
-import { Operator } from "./member/operator.ts";
+import { upgradeTarget } from "../../api/operator/levels.ts";
+import { LEVEL_MAX } from "../../base/levels.ts";
+import { operatorOptions } from "../../connect/client-options.ts";
+import { EXIT, refusal } from "../../terminal/errors.ts";
+import { type Flags, textFlag } from "../../terminal/flags.ts";
+import { Operator } from "../member/operator.ts";
 
 /** How long to wait until the voters have the new level on disk. Milliseconds. */
 const SETTLE_MS = 30_000;

@@ -1,11 +1,11 @@
 /** `synod console`: prints the address of the web page with a fresh token. It must never print the secret that the token is made from. */
 
-import { AdminClient } from "../connect/admin-client.ts";
-import { clientOptions } from "../connect/client-options.ts";
-import { MISDIRECTED, NOT_FOUND } from "../main/http/answers.ts";
-import { browserNeeds, newWebAddress } from "../main/web-address.ts";
-import { badInput, CliError, EXIT, refusal } from "../terminal/errors.ts";
-import type { Flags } from "../terminal/flags.ts";
+import { AdminClient } from "../../connect/admin-client.ts";
+import { clientOptions } from "../../connect/client-options.ts";
+import { MISDIRECTED, NOT_FOUND } from "../../main/http/answers.ts";
+import { browserNeeds, newWebAddress } from "../../main/web-address.ts";
+import { badInput, CliError, EXIT, refusal } from "../../terminal/errors.ts";
+import type { Flags } from "../../terminal/flags.ts";
 
 /** The address alone goes to stdout, so that other commands can take it. */
 export async function runConsole(flags: Flags): Promise<number> {

@@ -4,15 +4,15 @@
  */
 import { realpathSync } from "node:fs";
 import { basename, dirname, join, resolve, sep } from "node:path";
-import { parseAddress } from "../base/address.ts";
-import { LIMITS } from "../core/server/terms/config.ts";
-import { asTyped } from "../terminal/as-typed.ts";
-import { confirm } from "../terminal/confirm.ts";
-import { badArgument, CliError, EXIT } from "../terminal/errors.ts";
-import { type Flags, isSet, numberFlag, textFlag } from "../terminal/flags.ts";
-import { progressLine } from "../terminal/output/progress.ts";
-import { interruption } from "../terminal/signals.ts";
-import { told } from "./backup/file-work.ts";
+import { parseAddress } from "../../base/address.ts";
+import { LIMITS } from "../../core/server/terms/config.ts";
+import { asTyped } from "../../terminal/as-typed.ts";
+import { confirm } from "../../terminal/confirm.ts";
+import { badArgument, CliError, EXIT } from "../../terminal/errors.ts";
+import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.ts";
+import { progressLine } from "../../terminal/output/progress.ts";
+import { interruption } from "../../terminal/signals.ts";
+import { told } from "../backup/file-work.ts";
 
 /** Resolves to the exit status. */
 export async function runRecover(flags: Flags): Promise<number> {
@@ -27,7 +27,7 @@ export async function runRecover(flags: Flags): Promise<number> {
       "a new directory elsewhere",
     );
   }
-  const { prepare } = await import("../main/files/last-resort.ts");
+  const { prepare } = await import("../../main/files/last-resort.ts");
   const watching = { onRead: progressLine("Reading"), onWritten: progressLine("Writing"), catchSignals: interruption };
   try {
     const recovery = await told(prepare(from, to, address, { ...watching, bump, salvages: isSet(flags, "salvage") }));

@@ -1,19 +1,19 @@
 /** `synod hashkv`: etcdutl's command. It gives a file the checksum that `endpoint hashkv` gives a Synod server with the same data. */
 
-import { errorText } from "../core/kv/error.ts";
-import { FIRST_KEY, OPEN_END, REVISION_NOW } from "../core/kv/model.ts";
-import { compactRevisionOf, PairsHash } from "../core/kv/versions/pairs-hash.ts";
-import { EXIT, refusal } from "../terminal/errors.ts";
-import { type Flags, numberFlag, textFlag } from "../terminal/flags.ts";
-import { fieldLines } from "../terminal/output/go.ts";
-import { show } from "../terminal/output/print.ts";
-import { inputPath, reading, told, warn } from "./backup/file-work.ts";
-import { rowsResult } from "./endpoint.ts";
+import { errorText } from "../../core/kv/error.ts";
+import { FIRST_KEY, OPEN_END, REVISION_NOW } from "../../core/kv/model.ts";
+import { compactRevisionOf, PairsHash } from "../../core/kv/versions/pairs-hash.ts";
+import { EXIT, refusal } from "../../terminal/errors.ts";
+import { type Flags, numberFlag, textFlag } from "../../terminal/flags.ts";
+import { fieldLines } from "../../terminal/output/go.ts";
+import { show } from "../../terminal/output/print.ts";
+import { inputPath, reading, told, warn } from "../backup/file-work.ts";
+import { rowsResult } from "../endpoint.ts";
 
 /** Resolves to the exit status. */
 export async function runHashkv(file: string, flags: Flags): Promise<number> {
   const revision = numberFlag(flags, "rev") ?? REVISION_NOW;
-  const { loadBackup } = await import("../main/files/last-resort.ts");
+  const { loadBackup } = await import("../../main/files/last-resort.ts");
   const { store, warnings } = await told(loadBackup(inputPath(file), reading()));
   const hasher = new PairsHash();
   const scan = store.openRange({ key: FIRST_KEY, rangeEnd: OPEN_END, revision }, (pair) => hasher.add(pair));

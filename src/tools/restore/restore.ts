@@ -6,9 +6,9 @@ import { EXIT } from "../../terminal/errors.ts";
 import { type Flags, isSet } from "../../terminal/flags.ts";
 import { progressLine } from "../../terminal/output/progress.ts";
 import { interruption } from "../../terminal/signals.ts";
-import { bumpOf, target } from "../recover.ts";
-import { describeBackup } from "./facts.ts";
-import { inputPath, reading, told, warn } from "./file-work.ts";
+import { describeBackup } from "../backup/facts.ts";
+import { inputPath, reading, told, warn } from "../backup/file-work.ts";
+import { bumpOf, target } from "../recover/recover.ts";
 import { restoreAndReport } from "./founder.ts";
 import { checkMembers, type Member, memberOf } from "./member.ts";
 

@@ -4,25 +4,25 @@
  */
 
 import { createReadStream } from "node:fs";
-import { codeOf, messageOf } from "../base/errors.ts";
-import { INPUT_BYTES_MAX, InputTooLarge } from "../base/limited-input.ts";
-import { counted } from "../base/quantities.ts";
-import { byKey, checkHistory } from "../linearizability/check.ts";
-import { explain } from "../linearizability/explain.ts";
-import { type History, HistoryError, HistoryReader, LINE_CHARS_MAX } from "../linearizability/history-format.ts";
-import type { Operation } from "../linearizability/operation.ts";
-import { DEFAULT_LIMITS, type SearchLimits } from "../linearizability/search.ts";
-import { drawTimeline } from "../linearizability/timeline.ts";
-import { answerText, askedText, secondsText, valueText } from "../linearizability/words.ts";
-import { badArgument, badInput, CliError, EXIT } from "../terminal/errors.ts";
-import { type Flags, textFlag } from "../terminal/flags.ts";
-import { decodeLines } from "../terminal/input/decode.ts";
-import { inputFailure } from "../terminal/input/file.ts";
-import { piecesWithin } from "../terminal/input/stream.ts";
-import { clearProgress, showProgress } from "../terminal/output/progress.ts";
-import { renderTable } from "../terminal/output/table.ts";
-import { harmless } from "../terminal/output/text.ts";
-import { writeThrough } from "../terminal/output/whole-file.ts";
+import { codeOf, messageOf } from "../../base/errors.ts";
+import { INPUT_BYTES_MAX, InputTooLarge } from "../../base/limited-input.ts";
+import { counted } from "../../base/quantities.ts";
+import { byKey, checkHistory } from "../../linearizability/check.ts";
+import { explain } from "../../linearizability/explain.ts";
+import { type History, HistoryError, HistoryReader, LINE_CHARS_MAX } from "../../linearizability/history-format.ts";
+import type { Operation } from "../../linearizability/operation.ts";
+import { DEFAULT_LIMITS, type SearchLimits } from "../../linearizability/search.ts";
+import { drawTimeline } from "../../linearizability/timeline.ts";
+import { answerText, askedText, secondsText, valueText } from "../../linearizability/words.ts";
+import { badArgument, badInput, CliError, EXIT } from "../../terminal/errors.ts";
+import { type Flags, textFlag } from "../../terminal/flags.ts";
+import { decodeLines } from "../../terminal/input/decode.ts";
+import { inputFailure } from "../../terminal/input/file.ts";
+import { piecesWithin } from "../../terminal/input/stream.ts";
+import { clearProgress, showProgress } from "../../terminal/output/progress.ts";
+import { renderTable } from "../../terminal/output/table.ts";
+import { harmless } from "../../terminal/output/text.ts";
+import { writeThrough } from "../../terminal/output/whole-file.ts";
 
 /** The most operations of a contradiction that are listed. */
 const LISTED_MAX = 50;

@@ -6,7 +6,7 @@ import { readVersion } from "../../package/root.ts";
 import type { RosterEntry } from "../../paxos/terms/configuration.ts";
 import { badArgument } from "../../terminal/errors.ts";
 import { type Flags, textFlag } from "../../terminal/flags.ts";
-import { paxosAddress, target } from "../recover.ts";
+import { paxosAddress, target } from "../recover/recover.ts";
 
 export type Member = {
   readonly to: string;

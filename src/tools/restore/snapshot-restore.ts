@@ -8,7 +8,7 @@ import { readVersion } from "../../package/root.ts";
 import { badArgument, EXIT } from "../../terminal/errors.ts";
 import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.ts";
 import { warn } from "../backup/file-work.ts";
-import { restoreAndReport } from "../backup/founder.ts";
+import { restoreAndReport } from "./founder.ts";
 
 /** Resolves to the exit status. */
 export async function runSnapshotRestore(file: string, flags: Flags): Promise<number> {

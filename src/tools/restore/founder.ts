@@ -4,7 +4,7 @@ import type { restoreAsFounder } from "../../main/files/last-resort.ts";
 import { type Flags, isSet } from "../../terminal/flags.ts";
 import { progressLine } from "../../terminal/output/progress.ts";
 import { interruption } from "../../terminal/signals.ts";
-import { inputPath, reading, told } from "./file-work.ts";
+import { inputPath, reading, told } from "../backup/file-work.ts";
 
 type Options = Omit<Parameters<typeof restoreAsFounder>[0], "path" | "skipHashCheck"> & {
   /** The sentence that tells the operator what to do next. */
