@@ -31,6 +31,8 @@ export type Hints = {
   readonly byCode: Readonly<Partial<Record<StoreErrorCode, string>>>;
 };
 
+const REFUSALS: readonly StoreErrorCode[] = ["refused", "unsupported", "invalid-argument", "unauthenticated", "permission-denied"];
+
 /** The remedies of `synodctl`. `of` begins the flags for certificates and logins, of which a second store has its own. */
 export const hintsWith = (of: "--" | "--dest-"): Hints => ({
   byServerCode: [
@@ -136,7 +138,13 @@ function remedyOf({ user = "USER", needs }: Denial): string {
   return `synod role grant-permission ROLE ${need.right} ${span}\nas root, with a role that synod user get ${name} lists`;
 }
 
-/** As in etcdctl, a failed request gives status 1, and a failed login counts as a failed connection. */
-export function requestExitCode(error: StoreError): number {
-  return error.code === "connection" || hasServerCode(error, "auth-failed") ? EXIT.badConnection : EXIT.error;
+/**
+ * The exit status of every command after a failed request, as docs/reference/commands.md lists them. As in etcdctl it is 1, and a failed
+ * login counts as a failed connection. `isOfOperator`: the command calls Admin, and its scripts can tell a refusal from an outage.
+ */
+export function requestExitCode(error: StoreError, isOfOperator = false): number {
+  if (error.code === "connection" || hasServerCode(error, "auth-failed")) {
+    return EXIT.badConnection;
+  }
+  return isOfOperator && REFUSALS.includes(error.code) ? EXIT.serverError : EXIT.error;
 }

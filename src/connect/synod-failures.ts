@@ -1,7 +1,7 @@
 /** Words failures for users of `synod`, with remedies that only Synod has. It must never suggest `synod recover`. */
 import { causeCodesOf, isHandshakeRefused, isLeftBehind } from "../client/calls/call-error.ts";
 import { messageOf } from "../client/checks.ts";
-import { StoreError, type StoreErrorCode } from "../client/error.ts";
+import { StoreError } from "../client/error.ts";
 import { TOO_SLOW } from "../grpc/client.ts";
 import { REFUSED } from "../grpc/tls/reasons.ts";
 import { SettingError } from "../main/settings/raw-settings.ts";
@@ -31,15 +31,6 @@ const SYNOD_HINTS: Hints = {
   },
 };
 
-/** For Synod's own commands; any other code gives `serverError`. The commands of etcdctl keep the statuses of etcdctl. */
-const EXIT_BY_CODE: Partial<Record<StoreErrorCode, number>> = {
-  timeout: EXIT.error,
-  connection: EXIT.badConnection,
-  "invalid-argument": EXIT.invalidInput,
-  "too-large": EXIT.invalidInput,
-  cancelled: EXIT.unhealthy,
-};
-
 /** A call that has an ending was sent, so a server was there. */
 function isNobodyOnLoopback(error: StoreError): boolean {
   const isNobody = error.code === "connection" && Object(error.cause).ending === undefined && !isHandshakeRefused(error);
@@ -50,7 +41,7 @@ function isNobodyOnLoopback(error: StoreError): boolean {
 /** See `Program.explain`. */
 export function explain(error: unknown): CliError | undefined {
   if (error instanceof StoreError) {
-    return explainRequest(error, SYNOD_HINTS).with({ exitCode: EXIT_BY_CODE[error.code] ?? EXIT.serverError });
+    return explainRequest(error, SYNOD_HINTS);
   }
   return error instanceof SettingError ? badArgument(error.message, error.hint) : undefined;
 }

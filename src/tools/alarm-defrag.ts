@@ -7,20 +7,21 @@ import { textFlag } from "../terminal/flags.ts";
 import { fieldLines, goMessage, headerLines } from "../terminal/output/go.ts";
 import { print, type Result } from "../terminal/output/print.ts";
 import { askAt, CLUSTER_FLAG, endpointsOf, orNote } from "./endpoint.ts";
-import type { Group } from "./frame/command.ts";
-import { type Job, storeCommand } from "./frame/job.ts";
+import type { Command, Group, StoreJob } from "./frame/command.ts";
 
 const formats = ["simple", "json", "fields"];
 
-const list = storeCommand({
+const list: Command = {
   name: "list",
+  needs: "store",
   summary: "list the active alarms",
   formats,
   run: async ({ caller, show }) => await show(alarmsResult(await caller.read(Upkeep.alarm, {}))),
-});
+};
 
-const disarm = storeCommand({
+const disarm: Command = {
   name: "disarm",
+  needs: "store",
   summary: "end all alarms (those that Synod raises end by themselves)",
   formats,
   async run({ caller, show }) {
@@ -28,14 +29,15 @@ const disarm = storeCommand({
     const answers = await Promise.all(alarms.map((one) => caller.writeIdempotent(Upkeep.alarm, { ...one, action: DEACTIVATE })));
     await show(alarmsResult({ alarms: answers.flatMap((answer) => answer.alarms) }));
   },
-});
+};
 
 /** The alarms of the cluster. */
 export const alarm: Group = { name: "alarm", summary: "list or end alarms, such as a full store", commands: [list, disarm] };
 
 /** It asks one server at a time, because etcd does not serve meanwhile. */
-export const defrag = storeCommand({
+export const defrag: Command = {
   name: "defrag",
+  needs: "store",
   summary: "give unused disk space back (Synod does that by itself)",
   flags: { ...CLUSTER_FLAG, "--data-dir <dir>": "ask no server, and only check that this is a data directory of Synod" },
   async run(job) {
@@ -45,10 +47,10 @@ export const defrag = storeCommand({
     }
     return await defragment(job);
   },
-});
+};
 
 /** Gives the exit status. */
-export async function defragment(job: Job): Promise<number> {
+export async function defragment(job: StoreJob): Promise<number> {
   let status: number = EXIT.ok;
   for (const endpoint of await endpointsOf(job)) {
     const member = `etcd member[${endpoint}]`;

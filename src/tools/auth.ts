@@ -10,8 +10,7 @@ import { fieldLines, goMessage, headerLines } from "../terminal/output/go.ts";
 import { print, type Result, warn } from "../terminal/output/print.ts";
 import { quote, textOf } from "../terminal/output/text.ts";
 import { readPassword } from "../terminal/stdin.ts";
-import type { Command, Group } from "./frame/command.ts";
-import { type Job, type StoreCommand, storeCommand } from "./frame/job.ts";
+import type { Command, Group, StoreCommand, StoreJob } from "./frame/command.ts";
 import { SPAN, spanOf } from "./keys/requests.ts";
 
 type Response = { readonly header: ResponseHeader };
@@ -26,8 +25,9 @@ export const auth: Group = {
   name: "auth",
   summary: "turn authentication on or off",
   commands: [
-    storeCommand({
+    {
       name: "enable",
+      needs: "store",
       summary: "require a login; the user root must exist, and gets the role root",
       async run({ caller }) {
         if (await failsWith(caller.writeOnce(Authentication.enable, {}), "root-role-missing")) {
@@ -37,17 +37,19 @@ export const auth: Group = {
         }
         await print(["Authentication Enabled"]);
       },
-    }),
-    storeCommand({
+    },
+    {
       name: "disable",
+      needs: "store",
       summary: "require no login; the servers' settings then say who is served",
       async run({ caller }) {
         await caller.writeOnce(Authentication.disable, {});
         await print(["Authentication Disabled"]);
       },
-    }),
-    storeCommand({
+    },
+    {
       name: "status",
+      needs: "store",
       summary: "show whether a login is required",
       formats: ["simple", "json"],
       async run({ caller, show }) {
@@ -57,7 +59,7 @@ export const auth: Group = {
           json: () => goMessage(status),
         });
       },
-    }),
+    },
   ],
 };
 
@@ -122,8 +124,14 @@ export const role: Group = {
   ],
 };
 
-function command(syntax: Omit<StoreCommand, "run">, ask: (job: Job) => Promise<Result>): Command {
-  return storeCommand({ ...syntax, isPatient: true, formats: ["simple", "json", "fields"], run: async (job) => job.show(await ask(job)) });
+function command(syntax: Omit<StoreCommand, "run" | "needs">, ask: (job: StoreJob) => Promise<Result>): Command {
+  return {
+    needs: "store",
+    ...syntax,
+    isPatient: true,
+    formats: ["simple", "json", "fields"],
+    run: async (job) => job.show(await ask(job)),
+  };
 }
 
 function resultOf(response: Response, simple: readonly string[], fields: readonly string[] = []): Result {
@@ -138,7 +146,7 @@ function failsWith(call: Promise<unknown>, code: ServerCode): Promise<boolean> {
   );
 }
 
-async function addUser({ args: [text = ""], flags, caller }: Job): Promise<Result> {
+async function addUser({ args: [text = ""], flags, caller }: StoreJob): Promise<Result> {
   const noPassword = isSet(flags, "noPassword");
   const separate = noPassword ? "" : textFlag(flags, "newUserPassword") || undefined;
   const [name, given] = separate === undefined ? splitUser(text) : [text, separate];
@@ -157,14 +165,14 @@ async function newPassword(name: string, flags: Flags): Promise<string> {
   return password;
 }
 
-async function getUser({ args: [name], flags, caller }: Job): Promise<Result> {
+async function getUser({ args: [name], flags, caller }: StoreJob): Promise<Result> {
   const response = await caller.read(Users.get, { name });
   const detail = async (role: string): Promise<string[]> => ["", ...roleLines(role, (await caller.read(Roles.get, { name: role })).perm)];
   const lines = isSet(flags, "detail") ? (await Promise.all(response.roles.map(detail))).flat() : [["Roles:", ...response.roles].join(" ")];
   return resultOf(response, [`User: ${name}`, ...lines], [listField("Roles", response.roles)]);
 }
 
-async function grantPermission({ args: [name, type = "", ...args], flags, caller }: Job): Promise<Result> {
+async function grantPermission({ args: [name, type = "", ...args], flags, caller }: StoreJob): Promise<Result> {
   const perm = { permType: PERMISSION_TYPES.indexOf(oneOf(type, "the type", PERMISSION_TYPES)), ...permissionSpan({ args, flags }) };
   const response = await caller.writeOnce(Roles.grantPermission, { name, perm });
   const [key = ""] = args;
@@ -177,14 +185,14 @@ async function grantPermission({ args: [name, type = "", ...args], flags, caller
   return resultOf(response, [`Role ${name} updated`]);
 }
 
-async function revokePermission({ args: [name, ...args], flags, caller }: Job): Promise<Result> {
+async function revokePermission({ args: [name, ...args], flags, caller }: StoreJob): Promise<Result> {
   const span = permissionSpan({ args, flags });
   const line = `Permission of ${span.rangeEnd.length === 0 ? "key" : "range"} ${spanText(span, args[0])} is revoked from role ${name}`;
   return resultOf(await caller.writeOnce(Roles.revokePermission, { name, ...span }), [line]);
 }
 
 /** No key is empty, so etcdctl takes that for the first key. */
-function permissionSpan(words: Pick<Job, "args" | "flags">): Required<Span> {
+function permissionSpan(words: Pick<StoreJob, "args" | "flags">): Required<Span> {
   const span = spanOf(words);
   return span.key.length === 0 ? { ...span, key: FIRST_KEY } : span;
 }

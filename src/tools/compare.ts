@@ -8,8 +8,8 @@ import { isSet, textFlag } from "../terminal/flags.ts";
 import { note, print } from "../terminal/output/print.ts";
 import { printable, textOf } from "../terminal/output/text.ts";
 import { interruption } from "../terminal/signals.ts";
+import type { Command, StoreJob } from "./frame/command.ts";
 import { DESTINATION_FLAGS, destinationOf } from "./frame/destination.ts";
-import { type Job, storeCommand } from "./frame/job.ts";
 
 const DIFFERENCES_SHOWN = 100;
 
@@ -23,8 +23,9 @@ Exit status: 0 identical, 1 different or a request failed.
   synod compare --file before      and the one after it`;
 
 /** In its output, "here" is the store of --endpoints. */
-export const compare = storeCommand({
+export const compare: Command = {
   name: "compare",
+  needs: "store",
   summary: "verify that another store, or this one earlier, holds the same keys and leases",
   args: { "[destination]": "host:port of the other store's servers, separated by commas" },
   flags: {
@@ -61,10 +62,10 @@ export const compare = storeCommand({
     await using other = await destinationOf(job);
     return await compareWith(job, await takeInventory(other, prefix ?? "", await revisionOf(other, prefix ?? "")), `at ${args[0]}`);
   },
-});
+};
 
 /** `where` ends a clause about the other store, as "here" does for this one. */
-export async function compareWith({ caller, flags }: Pick<Job, "caller" | "flags">, there: Inventory, where: string): Promise<number> {
+export async function compareWith({ caller, flags }: Pick<StoreJob, "caller" | "flags">, there: Inventory, where: string): Promise<number> {
   const [isValuesOnly, ignoresLater] = [isSet(flags, "valuesOnly"), isSet(flags, "ignoreLater")];
   const newest = await revisionOf(caller, there.prefix);
   const here = await takeInventory(caller, there.prefix, ignoresLater ? Math.min(newest, there.revision) : newest);

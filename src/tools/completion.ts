@@ -7,7 +7,7 @@ import { readContexts } from "../connect/contexts.ts";
 import { EXIT } from "../terminal/errors.ts";
 import { type Flags, oneOf } from "../terminal/flags.ts";
 import { print } from "../terminal/output/print.ts";
-import { allFlags, type Command, commandsOf, type Program } from "./frame/command.ts";
+import { allFlags, type Command, commandsOf, formatsOf, type Program } from "./frame/command.ts";
 import { findCommand, leadingFlags, parseWords, syntaxOf } from "./frame/parse.ts";
 import { readLevel } from "./keys/browse.ts";
 
@@ -87,7 +87,11 @@ async function candidates(program: Program, before: readonly string[], typed: st
   const known = syntaxOf(flags);
   const open = known.find(({ name, short, value }) => value !== undefined && [`--${name}`, `-${short}`].includes(before.at(-1) ?? ""));
   if (open !== undefined) {
-    return open.name === "write-out" ? (command?.formats ?? []) : valuesFor(open.name === "context" ? open.name : (open.value ?? ""));
+    return open.name === "write-out"
+      ? command === undefined
+        ? []
+        : formatsOf(command)
+      : valuesFor(open.name === "context" ? open.name : (open.value ?? ""));
   }
   if (typed.startsWith("-") && !words.includes("--")) {
     return known.map(({ name }) => `--${name}`);

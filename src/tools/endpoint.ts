@@ -12,8 +12,7 @@ import { isSet, numberFlag, parseSwitch, textFlag, variable } from "../terminal/
 import { fieldLines, framedTable, goMessage, headerLines } from "../terminal/output/go.ts";
 import { note, type Result } from "../terminal/output/print.ts";
 import { bytesOf, quote } from "../terminal/output/text.ts";
-import type { Command, Group } from "./frame/command.ts";
-import { type Job, storeCommand } from "./frame/job.ts";
+import type { Command, Group, StoreJob } from "./frame/command.ts";
 
 type Status = Decoded<typeof StatusResponse> & { readonly endpoint: string };
 type Health = { readonly endpoint: string; readonly health: boolean; readonly took: string; readonly error: string | undefined };
@@ -25,8 +24,9 @@ export const CLUSTER_FLAG = { "--cluster": "ask all members, not only --endpoint
 const STATUS_HEADINGS = "ENDPOINT,ID,VERSION,DB SIZE,IS LEADER,IS LEARNER,RAFT TERM,RAFT INDEX,RAFT APPLIED INDEX,ERRORS".split(",");
 const HASH_NAMES = { compactRevision: "compact_revision", hashRevision: "hash_revision" };
 
-const health = storeCommand({
+const health: Command = {
   name: "health",
+  needs: "store",
   summary: "check that each server can do a linearizable read, and that no alarm stands",
   flags: CLUSTER_FLAG,
   formats,
@@ -53,10 +53,11 @@ const health = storeCommand({
       throw refusal("unhealthy cluster", "synod endpoint status --cluster");
     }
   },
-});
+};
 
-const status = storeCommand({
+const status: Command = {
   name: "status",
+  needs: "store",
   summary: "show the version, size and role of each server",
   flags: CLUSTER_FLAG,
   formats,
@@ -69,10 +70,11 @@ const status = storeCommand({
     });
     return exitCode;
   },
-});
+};
 
-const hashkv = storeCommand({
+const hashkv: Command = {
   name: "hashkv",
+  needs: "store",
   summary: "show a checksum of each server's data; all must have the same at one revision",
   flags: { ...CLUSTER_FLAG, "--rev <revision>": "the revision (default: the newest)" },
   formats,
@@ -93,7 +95,7 @@ const hashkv = storeCommand({
     });
     return exitCode;
   },
-});
+};
 
 /** Questions to single servers. */
 export const endpoint: Group = {
@@ -110,7 +112,7 @@ export function missing(name: string, instead?: string): Command {
 }
 
 /** The servers of a command that asks each one. */
-export async function endpointsOf({ flags, caller, connection }: Job): Promise<readonly string[]> {
+export async function endpointsOf({ flags, caller, connection }: StoreJob): Promise<readonly string[]> {
   if (isSet(flags, "cluster")) {
     return (await caller.read(Cluster.memberList, {})).members.flatMap(({ clientUrls }) => clientUrls);
   }
@@ -120,17 +122,17 @@ export async function endpointsOf({ flags, caller, connection }: Job): Promise<r
 }
 
 /** Only the commands of `endpoint` read ETCDCTL_CLUSTER. */
-function askedEndpoints(job: Job): Promise<readonly string[]> {
+function askedEndpoints(job: StoreJob): Promise<readonly string[]> {
   const cluster = parseSwitch(variable(process.env, "ETCDCTL_CLUSTER") ?? "false", "ETCDCTL_CLUSTER");
   return endpointsOf({ ...job, flags: { cluster, ...job.flags } });
 }
 
 /** Calls one server, and waits for it to start even if others run. */
-export function askAt<I, O>({ caller, connection }: Job, endpoint: string, method: Method<I, O>, request: I): Promise<O> {
+export function askAt<I, O>({ caller, connection }: StoreJob, endpoint: string, method: Method<I, O>, request: I): Promise<O> {
   return new StartWait(connection).run(() => caller.at(endpoint, method, request));
 }
 
-async function healthOf(job: Job, endpoint: string): Promise<Health> {
+async function healthOf(job: StoreJob, endpoint: string): Promise<Health> {
   const askedAt = performance.now();
   const failure = await readFailure(job, endpoint);
   const took = `${(performance.now() - askedAt).toFixed(6)}ms`;
@@ -139,7 +141,7 @@ async function healthOf(job: Job, endpoint: string): Promise<Health> {
 }
 
 /** A server that denies the read has a quorum, so that is no failure. */
-function readFailure(job: Job, endpoint: string): Promise<string | undefined> {
+function readFailure(job: StoreJob, endpoint: string): Promise<string | undefined> {
   return askAt(job, endpoint, KV.range, { key: bytesOf("health") }).then(
     () => undefined,
     (thrown: unknown) =>
@@ -148,7 +150,7 @@ function readFailure(job: Job, endpoint: string): Promise<string | undefined> {
 }
 
 /** In etcdctl's words; undefined without an alarm. */
-function alarmsText(job: Job, endpoint: string): Promise<string | undefined> {
+function alarmsText(job: StoreJob, endpoint: string): Promise<string | undefined> {
   return askAt(job, endpoint, Upkeep.alarm, {}).then(
     ({ alarms }) => (alarms.length === 0 ? undefined : `Active Alarm(s): ${alarms.map(({ alarm }) => `${ALARM_TYPES[alarm]} `).join("")}`),
     () => "Unable to fetch the alarm list",
@@ -156,7 +158,7 @@ function alarmsText(job: Job, endpoint: string): Promise<string | undefined> {
 }
 
 /** The answers of all servers that gave one, each with its endpoint. */
-async function askAll<T extends object>(job: Job, what: string, ask: (endpoint: string) => Promise<T>) {
+async function askAll<T extends object>(job: StoreJob, what: string, ask: (endpoint: string) => Promise<T>) {
   const answerOf = async (endpoint: string) => ({ ...(await ask(endpoint)), endpoint });
   const endpoints = await askedEndpoints(job);
   const answers = await Promise.all(endpoints.map((endpoint) => orNote(`get the ${what} of endpoint ${endpoint}`, answerOf(endpoint))));

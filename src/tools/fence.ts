@@ -6,18 +6,19 @@ import { fenceWarning, liftFence, raiseFence } from "../mirror/fence.ts";
 import { asTyped } from "../terminal/as-typed.ts";
 import { isSet } from "../terminal/flags.ts";
 import { note, warn } from "../terminal/output/print.ts";
-import { type Job, storeCommand } from "./frame/job.ts";
+import type { Command, StoreJob } from "./frame/command.ts";
 
 /** The last step on the old store before a move. */
-export const fence = storeCommand({
+export const fence: Command = {
   name: "fence",
+  needs: "store",
   summary: "stop all writes, and print the last revision",
   flags: { "--lift": "let writes in again" },
   formats: ["simple", "json"],
   run: (job) => (isSet(job.flags, "lift") ? lift(job) : raise(job)),
-});
+};
 
-async function raise({ caller, flags, show }: Job): Promise<void> {
+async function raise({ caller, flags, show }: StoreJob): Promise<void> {
   const again = flagsAgain(settingLookup(flags, process.env));
   const warning = await fenceWarning(caller);
   if (warning !== undefined) {
@@ -29,7 +30,7 @@ async function raise({ caller, flags, show }: Job): Promise<void> {
   note(`To let writes in again: ${asTyped("synod fence")} --lift${again}`);
 }
 
-async function lift({ caller, show }: Job): Promise<void> {
+async function lift({ caller, show }: StoreJob): Promise<void> {
   const lifted = await liftFence(caller);
   await show({ simple: () => [lifted ? "The fence is lifted." : "There was no fence."], json: () => ({ fenced: false, lifted }) });
 }

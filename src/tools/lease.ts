@@ -11,8 +11,7 @@ import { DRY_RUN_FLAG, showDryRun } from "../terminal/output/change.ts";
 import { fieldLines, goMessage, headerLines } from "../terminal/output/go.ts";
 import { note, print } from "../terminal/output/print.ts";
 import { bytesOf, textOf } from "../terminal/output/text.ts";
-import type { Group } from "./frame/command.ts";
-import { storeCommand } from "./frame/job.ts";
+import type { Command, Group } from "./frame/command.ts";
 import { leaseOf } from "./keys/requests.ts";
 
 const formats = ["simple", "json", "fields"];
@@ -20,8 +19,9 @@ const ID = { "<id>": "the lease, in hexadecimal" };
 /** A lease is renewed after this share of its time to live. */
 const RENEW_SHARE = 1 / 3;
 
-const grant = storeCommand({
+const grant: Command = {
   name: "grant",
+  needs: "store",
   summary: "create a lease",
   args: { "<ttl>": "its time to live, in seconds" },
   formats,
@@ -33,10 +33,11 @@ const grant = storeCommand({
       fields: () => headerLines(header, { ID: id, TTL: ttl }),
     });
   },
-});
+};
 
-const revoke = storeCommand({
+const revoke: Command = {
   name: "revoke",
+  needs: "store",
   summary: "end a lease and delete its keys",
   args: ID,
   flags: DRY_RUN_FLAG,
@@ -50,10 +51,11 @@ const revoke = storeCommand({
     const { header } = await caller.write(Lease.revoke, { id });
     await show({ simple: () => [`lease ${nameOf(id)} revoked`], json: () => goMessage({ header }), fields: () => headerLines(header) });
   },
-});
+};
 
-const timeToLive = storeCommand({
+const timeToLive: Command = {
   name: "timetolive",
+  needs: "store",
   summary: "show the time that a lease has left",
   isPatient: true,
   args: ID,
@@ -70,10 +72,11 @@ const timeToLive = storeCommand({
       fields: () => [...headerLines(header, { ID: id, TTL: ttl, GrantedTTL: grantedTtl }), ...keys.flatMap((Key) => fieldLines({ Key }))],
     });
   },
-});
+};
 
-const list = storeCommand({
+const list: Command = {
   name: "list",
+  needs: "store",
   summary: "list all leases",
   isPatient: true,
   formats,
@@ -85,10 +88,11 @@ const list = storeCommand({
       fields: () => [...headerLines(header), ...leases.flatMap(({ id }) => fieldLines({ ID: id }))],
     });
   },
-});
+};
 
-const renew = storeCommand({
+const renew: Command = {
   name: "keep-alive",
+  needs: "store",
   summary: "renew a lease until Ctrl-C",
   args: ID,
   flags: { "--once": "renew it once" },
@@ -117,7 +121,7 @@ const renew = storeCommand({
     }
     await print(textFlag(flags, "writeOut") === "simple" ? [`lease ${nameOf(id)} expired or revoked.`] : []);
   },
-});
+};
 
 /** The commands for leases. */
 export const lease: Group = {

@@ -19,7 +19,7 @@ import { type Flags, isSet, numberFlag, parseTimeout, textFlag } from "../termin
 import { bytesOf, textOf } from "../terminal/output/text.ts";
 import { superviseChild } from "../terminal/processes.ts";
 import { interruption } from "../terminal/signals.ts";
-import { type Job, storeCommand } from "./frame/job.ts";
+import type { Command, StoreJob } from "./frame/command.ts";
 import { FORMATS, rangeResult } from "./keys/results.ts";
 
 /** The defaults of etcdctl. */
@@ -29,8 +29,9 @@ const EXIT_STATUS_MAX = 255;
 const EXAMPLE_WAIT_MS = 30_000;
 
 /** Passes the exit status of its command on. */
-export const lock = storeCommand({
+export const lock: Command = {
   name: "lock",
+  needs: "store",
   summary: "hold a lock while a command runs, or until Ctrl-C",
   isPatient: true,
   args: { "<name>": "the lock", "[command...]": "runs with ETCD_LOCK_KEY and ETCD_LOCK_REV set; put -- before it if it has flags" },
@@ -73,7 +74,7 @@ Examples:
       });
     }
   },
-});
+};
 
 /** How long to wait for a lock that is taken, and the exit status after that. An undefined wait has no end. */
 function limitOf(flags: Flags): { readonly waitMs: number | undefined; readonly conflictStatus: number } {
@@ -94,7 +95,7 @@ function limitOf(flags: Flags): { readonly waitMs: number | undefined; readonly 
 }
 
 /** Undefined only if the store has shown another holder. A timeout alone could also mean that no server answers, so it tries first. */
-async function take({ client, flags }: Job, name: string, waitMs: number | undefined, signal: AbortSignal): Promise<Lock | undefined> {
+async function take({ client, flags }: StoreJob, name: string, waitMs: number | undefined, signal: AbortSignal): Promise<Lock | undefined> {
   const options = { ttlSeconds: numberFlag(flags, "ttl", 1) ?? LOCK_TTL_SECONDS, signal };
   if (waitMs === undefined) {
     return await client.lock(name, options);
@@ -116,8 +117,9 @@ function giveUp(name: string, exitCode: number): void {
 }
 
 /** Leads for one term. */
-export const elect = storeCommand({
+export const elect: Command = {
   name: "elect",
+  needs: "store",
   summary: "campaign in an election and lead until Ctrl-C, or watch who leads",
   isPatient: true,
   args: { "<name>": "the election", "[proposal]": "the value that others see while this process leads" },
@@ -144,10 +146,10 @@ export const elect = storeCommand({
       throw lost(`the leadership of '${name}'`, term);
     }
   },
-});
+};
 
 /** Prints our key, then waits until it is lost or the user interrupts. */
-async function hold({ caller, flags, show }: Job, held: Lock, interrupted: AbortSignal): Promise<number> {
+async function hold({ caller, flags, show }: StoreJob, held: Lock, interrupted: AbortSignal): Promise<number> {
   const bounds = { endsAt: NEVER, signal: linkedTo(held.signal, interrupted).signal };
   await keepAlive(insist(() => caller.read(LazyKV.range, { key: held.keyBytes }, bounds), bounds)).then(
     (answer) => show(rangeResult(answer, flags)),
@@ -158,7 +160,7 @@ async function hold({ caller, flags, show }: Job, held: Lock, interrupted: Abort
 }
 
 /** Reads the leader after each change of the queue. Unlike the library's `leaders`, it ends when the store refuses it. */
-async function listen({ caller, client: { core }, flags, show }: Job, name: string, signal: AbortSignal): Promise<never> {
+async function listen({ caller, client: { core }, flags, show }: StoreJob, name: string, signal: AbortSignal): Promise<never> {
   const queue = queueOf(new Scope(core, EMPTY_BYTES, bytes), name);
   const read = () => caller.read(LazyKV.range, { ...queue, ...OLDEST }, { signal });
   let shownRevision = 0;

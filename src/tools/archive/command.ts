@@ -33,8 +33,8 @@ const run: Command = {
   notes: `It only reads from the cluster, as root if authentication is enabled. It waits for servers or a bucket that are down, and
 resumes after a crash. It exits on what waiting cannot mend, such as a wrong login or another cluster's archive.
 At SIGTERM it writes what is left; status 0 then means that the archive has every write and user from before the signal.`,
-  connects: true,
-  run: async ({ args: [url = ""], flags }) => (await import("./run.ts")).runArchive(url, flags),
+  needs: "servers",
+  run: async (job) => (await import("./run.ts")).runArchive(job),
 };
 
 const FORMATS = ["simple", "json"];
@@ -116,9 +116,9 @@ const revert: Command = {
     "--new-cluster <id>": "the id of the running cluster, if the state is of another cluster or history, as after a restore",
     ...IDENTITY_FLAG,
   },
-  connects: true,
+  needs: "store",
   notes: REVERT_NOTES,
-  run: async ({ args: [url = "", prefix = ""], flags }) => (await import("./revert.ts")).runRevert(url, prefix, flags),
+  run: async (job) => (await import("./revert.ts")).runRevert(job),
 };
 
 export const archive: Group = {

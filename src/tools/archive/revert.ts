@@ -3,20 +3,19 @@
 import { describePoint } from "../../archive/read/point.ts";
 import { readState } from "../../archive/read/state.ts";
 import { counted } from "../../base/quantities.ts";
-import { Caller } from "../../client/calls/caller.ts";
 import { KV } from "../../client/wire/etcd.ts";
 import { prefixSpan } from "../../client/wire/keys.ts";
-import { clientOptions } from "../../connect/client-options.ts";
 import { Deletions } from "../../revert/deletions.ts";
 import type { WriterOptions } from "../../revert/writer.ts";
 import { confirm } from "../../terminal/confirm.ts";
 import { EXIT, refusal } from "../../terminal/errors.ts";
-import { type Flags, isSet, textFlag } from "../../terminal/flags.ts";
+import { isSet, textFlag } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output/print.ts";
 import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
 import { ifStdoutFails } from "../../terminal/output/stdout.ts";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
 import { interruption } from "../../terminal/signals.ts";
+import type { StoreJob } from "../frame/command.ts";
 import { CallerPort } from "../revert/port.ts";
 import { keyLines, SAMPLE_KEYS, stepLines, Tally } from "../revert/report.ts";
 import { openFor, pointFor } from "./open.ts";
@@ -25,11 +24,9 @@ import { checkArguments, checkCluster, checkDoubt, isNamed } from "./revert-chec
 import { checkHistory } from "./revert-history.ts";
 
 /** Resolves to the exit status. */
-export async function runRevert(url: string, prefix: string, flags: Flags): Promise<number> {
+export async function runRevert({ args: [url = "", prefix = ""], flags, caller }: StoreJob): Promise<number> {
   checkArguments(prefix, flags);
   const span = prefixSpan(bytesOf(prefix));
-  const connection = await clientOptions(flags);
-  await using caller = new Caller(connection.endpoints, connection);
   const readHeader = async () => (await caller.read(KV.range, { key: span.key, countOnly: true })).header;
   const archive = await openFor(url, flags);
   const point = await pointFor(archive, flags);

@@ -4,8 +4,6 @@ import { openBucket } from "../../archive/bucket/open.ts";
 import { encryptTo } from "../../archive/format/encryption.ts";
 import { Archiver } from "../../archive/record/archiver.ts";
 import { metricsText } from "../../archive/record/metrics.ts";
-import { Caller } from "../../client/calls/caller.ts";
-import { clientOptions } from "../../connect/client-options.ts";
 import { etcdCluster } from "../../follow/etcd-cluster.ts";
 import { serveMetrics } from "../../follow/metrics.ts";
 import { NodeClock } from "../../main/adapters/node-clock.ts";
@@ -15,6 +13,7 @@ import { type Flags, textFlag } from "../../terminal/flags.ts";
 import { note } from "../../terminal/output/print.ts";
 import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
 import { interruption } from "../../terminal/signals.ts";
+import type { Job } from "../frame/command.ts";
 import { durationFlag } from "./options.ts";
 
 const DAY_MS = 86_400_000;
@@ -22,7 +21,7 @@ const DAY_MS = 86_400_000;
 const LAST_WRITES_MS = 25_000;
 
 /** Resolves to the exit status. */
-export async function runArchive(url: string, flags: Flags): Promise<number> {
+export async function runArchive({ args: [url = ""], flags, program, dial }: Job): Promise<number> {
   const everyMs = durationFlag(flags, "every") ?? 10_000;
   if (everyMs > DAY_MS) {
     throw badArgument("--every is longer than a day", "--every 10s");
@@ -38,11 +37,11 @@ export async function runArchive(url: string, flags: Flags): Promise<number> {
   const encrypt = settings.recipients.length === 0 ? undefined : await encryptTo(settings.recipients);
   const giveUp = new AbortController();
   const bucket = await openBucket(url, { signal: giveUp.signal });
-  const connection = await clientOptions(flags);
+  const connection = await program.connection(flags);
   // The archiver waits by itself. It also tells clusters apart, and stops at another with advice of its own. That is too late for a
   // password, so one goes only to the servers that it began with.
   const own = { waitForStartMs: 0, follows: undefined, discover: connection.follows !== undefined && connection.login === undefined };
-  const caller = new Caller(connection.endpoints, { ...connection, ...own });
+  const caller = dial({ ...connection, ...own });
   const stop = interruption();
   stop.addEventListener("abort", () => setTimeout(() => giveUp.abort(stop.reason), LAST_WRITES_MS).unref());
   const warn = (text: string): void => log(`Warning: ${text}`);
@@ -57,7 +56,6 @@ export async function runArchive(url: string, flags: Flags): Promise<number> {
   } finally {
     giveUp.abort();
     server?.close().closeAllConnections();
-    await caller.close();
   }
 }
 

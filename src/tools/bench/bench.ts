@@ -7,8 +7,7 @@ import { note, print } from "../../terminal/output/print.ts";
 import { interruption } from "../../terminal/signals.ts";
 import { defragment } from "../alarm-defrag.ts";
 import { missing } from "../endpoint.ts";
-import type { Group } from "../frame/command.ts";
-import { type Job, storeCommand } from "../frame/job.ts";
+import type { Command, Group, StoreJob } from "../frame/command.ts";
 import { histogram, type Measured, measure, percentile } from "./load.ts";
 
 const BENCH = { total: 10_000, clients: 64, size: 256 };
@@ -22,8 +21,9 @@ const LOADS = {
 const CHECK = { durationMs: 60_000, keyBytes: 256, valueBytes: 1024, rateShareMin: 0.9, slowestMsMax: 500, deviationMsMax: 100 };
 
 /** All requests share one connection, as those of one program do. */
-export const bench = storeCommand({
+export const bench: Command = {
   name: "bench",
+  needs: "store",
   summary: "measure throughput and latency",
   flags: {
     "--total <n>": `number of requests (default ${BENCH.total})`,
@@ -61,10 +61,11 @@ export const bench = storeCommand({
       }
     });
   },
-});
+};
 
-const perf = storeCommand({
+const perf: Command = {
   name: "perf",
+  needs: "store",
   summary: "check that the cluster sustains a fixed rate of writes",
   flags: {
     "--load <s|m|l|xl>": "150, 1,000, 8,000 or 15,000 writes a second (default s)",
@@ -94,7 +95,7 @@ const perf = storeCommand({
     await print([...lines, hasPassed ? "PASS" : "FAIL"]);
     return hasPassed ? EXIT.ok : EXIT.error;
   },
-});
+};
 
 /** etcdctl's checks. */
 export const check: Group = { name: "check", summary: "run etcdctl's performance check", commands: [perf, missing("datascale")] };
@@ -114,7 +115,7 @@ export function verdicts({ latenciesMs, perSecond, failed, firstError }: Measure
   ];
 }
 
-async function withUnusedPrefix<T>({ client }: Job, prefix: string, work: (interrupted: AbortSignal) => Promise<T>): Promise<T> {
+async function withUnusedPrefix<T>({ client }: StoreJob, prefix: string, work: (interrupted: AbortSignal) => Promise<T>): Promise<T> {
   if (prefix === "") {
     throw badArgument("--prefix is empty, so the clean-up would delete all keys", "--prefix /bench/");
   }

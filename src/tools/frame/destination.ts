@@ -7,7 +7,7 @@ import { explainRequest, hintsWith } from "../../connect/failures.ts";
 import { type ConnectionOptions, connectionOptions, flagLookup, type Lookup } from "../../connect/options.ts";
 import { isClusterRefusal } from "../../connect/refusals.ts";
 import { CliError } from "../../terminal/errors.ts";
-import type { Job } from "./job.ts";
+import type { StoreJob } from "./command.ts";
 
 /** The flags of `destinationOf`. */
 export const DESTINATION_FLAGS = {
@@ -20,19 +20,19 @@ export const DESTINATION_FLAGS = {
 };
 
 /** Finds the destination's settings by the names of the source's. */
-export function destinationLookup({ args: [text = ""], flags }: Job): Lookup {
+export function destinationLookup({ args: [text = ""], flags }: StoreJob): Lookup {
   return (name) => (name === "endpoints" ? { text, where: "the destination" } : flagLookup(flags, "dest-")(name));
 }
 
 /** The destination shares the timeouts of the source, but never its certificates or its login. */
-export async function destinationOptions(job: Job): Promise<ConnectionOptions> {
+export async function destinationOptions(job: StoreJob): Promise<ConnectionOptions> {
   const { timeoutMs, dialTimeoutMs, waitForStartMs } = job.connection;
   const options = await connectionOptions(destinationLookup(job), splitAddress(job.caller.endpoint).port);
   return { ...options, timeoutMs, dialTimeoutMs, waitForStartMs };
 }
 
 /** A caller with the `destinationOptions`. */
-export async function destinationOf(job: Job): Promise<Caller> {
+export async function destinationOf(job: StoreJob): Promise<Caller> {
   const options = await destinationOptions(job);
   return new Caller(options.endpoints, options);
 }

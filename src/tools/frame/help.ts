@@ -21,7 +21,7 @@ export function renderHelp(program: Program, { target, path }: Found): string {
 
 function listsOf(program: Program, target: Found["target"]): Readonly<Record<string, Terms>> {
   if ("run" in target) {
-    return { Arguments: target.args ?? {}, Options: ownFlags(target), Connection: target.connects === true ? program.connectionFlags : {} };
+    return { Arguments: target.args ?? {}, Options: ownFlags(target), Connection: target.needs ? program.connectionFlags : {} };
   }
   const sections = "sections" in target ? target.sections : { Commands: target.commands };
   return Object.fromEntries(Object.entries(sections).map(([title, commands]) => [title, summariesOf(commands)]));

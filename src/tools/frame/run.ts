@@ -13,8 +13,9 @@ import { startedWith } from "../../terminal/inheritance.ts";
 import { readPath } from "../../terminal/input/path.ts";
 import { guardStdout, writeStdout } from "../../terminal/output/stdout.ts";
 import { closeLostTerminals, ignoreStraySignals } from "../../terminal/signals.ts";
-import { allFlags, type Program, type Terms } from "./command.ts";
+import { allFlags, formatsOf, type Program, type Terms } from "./command.ts";
 import { renderHelp } from "./help.ts";
+import { runJob } from "./job.ts";
 import { checkArgs, findCommand, leadingFlags, parseWords, syntaxOf } from "./parse.ts";
 
 /** A command that has used less is far from a collection, and saves its 10 ms. */
@@ -64,7 +65,7 @@ async function run(program: Program, words: readonly string[], onRun: (path: str
   const { target, path } = found;
   if ("run" in target && target.isRaw === true) {
     onRun(path);
-    return await target.run({ args: found.words, afterDashes: [], flags: {}, program });
+    return await runJob(program, target, { args: found.words, afterDashes: [], flags: {} });
   }
   const syntax = "run" in target ? { ...target, path, flags: allFlags(program, target) } : { path, flags: leadingFlags(program) };
   const input = parseWords(syntax, found.words);
@@ -77,12 +78,12 @@ async function run(program: Program, words: readonly string[], onRun: (path: str
     return EXIT.badArguments;
   }
   checkArgs(syntax, input);
-  const flags = { ...input.flags, ...pathFlags(syntax.flags, input.flags), writeOut: formatOf(input.flags, target.formats ?? []) };
+  const flags = { ...input.flags, ...pathFlags(syntax.flags, input.flags), writeOut: formatOf(input.flags, formatsOf(target)) };
   if (target.needsUnix === true && process.platform === "win32") {
     throw refusal(`${path} runs on Linux and macOS, not on Windows`, "the same command in WSL, which `wsl --install` sets up");
   }
   onRun(path);
-  return await target.run({ ...input, args: withPaths(target.args ?? {}, input.args), flags, program });
+  return await runJob(program, target, { ...input, args: withPaths(target.args ?? {}, input.args), flags });
 }
 
 /** Reads the arguments that name a file or directory as `readPath` does. */

@@ -10,7 +10,7 @@ import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.ts
 import { note, print, printWith } from "../../terminal/output/print.ts";
 import { renderTextTable } from "../../terminal/output/table.ts";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
-import { storeCommand } from "../frame/job.ts";
+import type { Command } from "../frame/command.ts";
 import { KeyTree } from "./key-tree.ts";
 import { partsOf, type Spans, withinRights } from "./readable.ts";
 
@@ -26,8 +26,9 @@ const PREFIX = { "[prefix]": "the beginning of the keys, such as app/ (default: 
 export const REV_FLAG = { "--rev <revision>": "read the store as it was at this revision" };
 
 /** Reads no values, and skips over large folders. */
-export const ls = storeCommand({
+export const ls: Command = {
   name: "ls",
+  needs: "store",
   summary: "list keys and folders (prefixes that end in /), with each folder's key count",
   args: PREFIX,
   flags: REV_FLAG,
@@ -40,7 +41,7 @@ export const ls = storeCommand({
       json: () => Array.from(level, ([path, count]) => (isFolder(path, prefix) ? { prefix: path, count } : { key: path })),
     });
   },
-});
+};
 
 /** The result of `readLevel` as `ls` shows it. */
 export async function levelLines(level: ReadonlyMap<string, number>, prefix: string): Promise<readonly string[]> {
@@ -52,8 +53,9 @@ export async function levelLines(level: ReadonlyMap<string, number>, prefix: str
 }
 
 /** Reads all keys of the prefix into memory. */
-export const tree = storeCommand({
+export const tree: Command = {
   name: "tree",
+  needs: "store",
   summary: "show all levels of keys with their values",
   args: PREFIX,
   flags: { ...REV_FLAG, "--keys-only": "leave out the values" },
@@ -63,7 +65,7 @@ export const tree = storeCommand({
     await printWith(...keys.lines());
     await print([counted(keys.keyCount, "key")]);
   },
-});
+};
 
 type LevelOptions = { at?: number | undefined; enough?: number; signal?: AbortSignal; onNarrowed?: (user: string) => void };
 

@@ -14,7 +14,7 @@ import { ifStdoutFails } from "../../terminal/output/stdout.ts";
 import { bytesOf, textOf } from "../../terminal/output/text.ts";
 import { writeWhole } from "../../terminal/output/whole-file.ts";
 import { runChild } from "../../terminal/processes.ts";
-import { type Job, storeCommand } from "../frame/job.ts";
+import type { Command, StoreJob } from "../frame/command.ts";
 import { changesBetween, readPairs, requestFor, type Values, valuesOf } from "./changes.ts";
 import { documentLine, readDocument } from "./document.ts";
 import { spanOf } from "./requests.ts";
@@ -28,8 +28,9 @@ type Draft = { readonly name: string; readonly text: string; readonly parse: (ed
 type Edit = Change & { readonly seenRevision: number; readonly lease?: bigint | undefined };
 
 /** Keeps the edited file if anything fails. */
-export const edit = storeCommand({
+export const edit: Command = {
   name: "edit",
+  needs: "store",
   summary: "change a value, or all keys of a folder, in your editor",
   args: { "<key>": "a key, or a prefix that ends with a slash" },
   flags: DRY_RUN_FLAG,
@@ -69,10 +70,15 @@ By default, a transaction holds at most 128 keys.`,
     }
     rmSync(folder, { recursive: true });
   },
-});
+};
 
 /** Shows the changes, and makes them in one transaction unless one of those keys was written since it was read. */
-async function writeIfUnchanged({ caller, flags }: Job, span: Required<Span>, changes: readonly Edit[], ifNotShown: string): Promise<void> {
+async function writeIfUnchanged(
+  { caller, flags }: StoreJob,
+  span: Required<Span>,
+  changes: readonly Edit[],
+  ifNotShown: string,
+): Promise<void> {
   if (isSet(flags, "dryRun")) {
     return await showDryRun(changes);
   }

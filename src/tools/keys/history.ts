@@ -8,12 +8,13 @@ import { type Change, changeLine } from "../../terminal/output/change.ts";
 import { JsonList } from "../../terminal/output/go.ts";
 import { note, printEach, printJson } from "../../terminal/output/print.ts";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
-import { storeCommand } from "../frame/job.ts";
+import type { Command } from "../frame/command.ts";
 import { readChanges } from "./changes.ts";
 
 /** Goes back to the creation of the key. */
-export const history = storeCommand({
+export const history: Command = {
   name: "history",
+  needs: "store",
   summary: "show the earlier values of a key, newest first",
   args: { "<key>": "the key" },
   flags: { "--rev <revision>": "begin at this revision; needed for a deleted key", "--limit <n>": "show at most this many versions" },
@@ -40,11 +41,12 @@ export const history = storeCommand({
       note("Older versions were compacted.");
     }
   },
-});
+};
 
 /** The exit status is 0 whether or not anything changed. */
-export const diff = storeCommand({
+export const diff: Command = {
   name: "diff",
+  needs: "store",
   summary: "show how keys have changed since a revision",
   args: { "[prefix]": "the beginning of the keys (default: all keys)" },
   flags: { "--rev <revision>": "the revision to compare with (required)", "--to <revision>": "the later revision (default: the newest)" },
@@ -64,7 +66,7 @@ export const diff = storeCommand({
     }
     await printJson(new JsonList(pages.flat(), (change) => JSON.stringify(change)));
   },
-});
+};
 
 function requiredRevision(flags: Flags): number {
   const revision = numberFlag(flags, "rev", 1);

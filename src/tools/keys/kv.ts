@@ -10,15 +10,16 @@ import { isSet, textFlag, wholeNumber } from "../../terminal/flags.ts";
 import { DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.ts";
 import { note, print } from "../../terminal/output/print.ts";
 import { claimStdin, readLine, readStdin } from "../../terminal/stdin.ts";
-import { storeCommand } from "../frame/job.ts";
+import type { Command } from "../frame/command.ts";
 import { readDeletions } from "./changes.ts";
 import { DEL, deleteOf, GET, PUT, putOf, rangeOf, spanOf } from "./requests.ts";
 import { deleteResult, FORMATS, HEX_FLAG, putResult, rangeResult, txnResult, withTable } from "./results.ts";
 import { readTxn } from "./txn-text.ts";
 
 /** A missing key is not an error. */
-export const get = storeCommand({
+export const get: Command = {
   name: "get",
+  needs: "store",
   summary: "print keys and their values",
   args: GET.args,
   flags: {
@@ -39,7 +40,7 @@ export const get = storeCommand({
       note("Key not found.");
     }
   },
-});
+};
 
 /** The last part has all but the pairs of the others. */
 async function readInParts(caller: Caller, request: RangeRequest): Promise<LazyRange> {
@@ -56,8 +57,9 @@ async function readInParts(caller: Caller, request: RangeRequest): Promise<LazyR
 }
 
 /** A value from stdin keeps its trailing newline. */
-export const put = storeCommand({
+export const put: Command = {
   name: "put",
+  needs: "store",
   summary: "store a value",
   args: PUT.args,
   flags: { ...PUT.flags, ...HEX_FLAG },
@@ -66,11 +68,12 @@ export const put = storeCommand({
     const stdin = args.length === 1 && !isSet(flags, "ignoreValue") ? await readStdin("the value", "value") : undefined;
     await show(withTable(putResult(await caller.write(KV.put, putOf({ args, flags }, stdin)), flags), caller.endpoint));
   },
-});
+};
 
 /** Deletes a whole range in one revision. */
-export const del = storeCommand({
+export const del: Command = {
   name: "del",
+  needs: "store",
   alias: "delete",
   summary: "delete keys and print how many were deleted",
   args: DEL.args,
@@ -83,11 +86,12 @@ export const del = storeCommand({
       await show(withTable(deleteResult(await caller.write(LazyKV.deleteRange, deleteOf({ args, flags })), flags), caller.endpoint));
     }
   },
-});
+};
 
 /** The exit status is 0 whether or not the comparisons hold. */
-export const txn = storeCommand({
+export const txn: Command = {
   name: "txn",
+  needs: "store",
   summary: "run a transaction from stdin",
   isPatient: true,
   flags: { "-i, --interactive": "ask for each part", ...HEX_FLAG },
@@ -110,11 +114,12 @@ Requests: get, put and del with their flags.`,
     const request = await readTxn(readLine, (heading) => (isSet(flags, "interactive") ? print([heading]) : isTTY && note(heading)), isTTY);
     await show(txnResult(await caller.write(LazyKV.txn, request), flags));
   },
-});
+};
 
 /** etcdctl accepts any unambiguous beginning of a command, and many scripts say `compact`. */
-export const compaction = storeCommand({
+export const compaction: Command = {
   name: "compaction",
+  needs: "store",
   alias: "compact",
   summary: "discard the history before a revision",
   args: { "<revision>": "the oldest revision to keep" },
@@ -124,4 +129,4 @@ export const compaction = storeCommand({
     await caller.write(KV.compact, { revision, physical: isSet(flags, "physical") });
     await print([`compacted revision ${revision}`]);
   },
-});
+};

@@ -17,7 +17,7 @@ import { note, print, printEach, printWith } from "../../terminal/output/print.t
 import { ifStdoutFails } from "../../terminal/output/stdout.ts";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
 import { readStdin } from "../../terminal/stdin.ts";
-import { storeCommand } from "../frame/job.ts";
+import type { Command } from "../frame/command.ts";
 import { REV_FLAG } from "./browse.ts";
 import { requestFor, type Values } from "./changes.ts";
 import { addDocumentLine, addJsonLine, type DocumentOptions, readDocument } from "./document.ts";
@@ -47,8 +47,9 @@ const FORMS = {
 };
 
 /** Prints page by page, so the keys need not fit into memory. */
-export const exportKeys = storeCommand({
+export const exportKeys: Command = {
   name: "export",
+  needs: "store",
   summary: "print a consistent copy of keys and values as JSON or YAML",
   args: { "[prefix]": "the beginning of the keys (default: all keys)" },
   flags: {
@@ -87,7 +88,7 @@ export const exportKeys = storeCommand({
       note(`Left out ${counted(leftOut, "key")} with a lease. --with-leased exports such keys, but their copies never expire.`);
     }
   },
-});
+};
 
 /** Leaving such a key out would have `import --prune` delete it, and as a string it would come back with quotes. */
 function checkJson(pairs: readonly KeyValue[]): void {
@@ -101,8 +102,9 @@ function checkJson(pairs: readonly KeyValue[]): void {
 }
 
 /** Writes only the keys that differ, so a second run completes an interrupted one. */
-export const importKeys = storeCommand({
+export const importKeys: Command = {
   name: "import",
+  needs: "store",
   summary: "store the keys and values of a JSON or YAML file",
   args: {
     "<prefix>": "text to put before each key; '' for none",
@@ -155,7 +157,7 @@ db: {host: x} is db/host = x. Each transaction changes up to 128 keys or 1 MiB.$
     note(`${counted(writes, "key")} written,${deleted} ${wanted.size - writes - leftAlone.length} unchanged.${leased}`);
     return EXIT.ok;
   },
-});
+};
 
 async function readWanted(file: string, prefix: string, options: DocumentOptions): Promise<Values> {
   const what = "the JSON or YAML";

@@ -10,8 +10,7 @@ import { note, type Painted, print } from "../../terminal/output/print.ts";
 import { quote, textOf } from "../../terminal/output/text.ts";
 import { runChild } from "../../terminal/processes.ts";
 import { readLine } from "../../terminal/stdin.ts";
-import type { Input } from "../frame/command.ts";
-import { type Job, storeCommand } from "../frame/job.ts";
+import type { Command, Input, StoreJob } from "../frame/command.ts";
 import { SPAN, spanOf } from "./requests.ts";
 import { FORMATS, HEX_FLAG, typeOf, watchResult } from "./results.ts";
 import { parseRequestLine } from "./txn-text.ts";
@@ -33,8 +32,9 @@ const WATCH = {
 let lastPrint: Promise<void> = Promise.resolve();
 
 /** Ends only by a signal or an error. */
-export const watch = storeCommand({
+export const watch: Command = {
   name: "watch",
+  needs: "store",
   summary: "print changes of keys as they happen",
   isPatient: true,
   args: WATCH.args,
@@ -42,15 +42,15 @@ export const watch = storeCommand({
   formats: ["auto", ...FORMATS, "readable"],
   notes: "By default, a terminal gets one line for each change (-w readable), and a pipe gets etcdctl's format (-w simple).",
   run: (job) => (isSet(job.flags, "interactive") ? followSeveral(job) : follow(job, job)),
-});
+};
 
 /** The first failure ends all watches. It takes its turn, so that the response that is being printed stays whole, and none follows. */
-function followSeveral(job: Job): Promise<void> {
+function followSeveral(job: StoreJob): Promise<void> {
   const failure = new Promise<never>((_, fail) => followLines(job, fail).catch(fail));
   return failure.catch(() => inTurn(() => failure));
 }
 
-async function followLines(job: Job, fail: (error: unknown) => void): Promise<never> {
+async function followLines(job: StoreJob, fail: (error: unknown) => void): Promise<never> {
   const watches: Input[] = [];
   let asked = new Set<Input>();
   for (let line = await readLine(); line !== undefined; line = await readLine()) {
@@ -69,7 +69,7 @@ async function followLines(job: Job, fail: (error: unknown) => void): Promise<ne
 }
 
 /** `takeQuestion` is true once after each line `progress`. */
-async function follow(job: Job, { args, flags, afterDashes }: Input, takeQuestion = () => false): Promise<void> {
+async function follow(job: StoreJob, { args, flags, afterDashes }: Input, takeQuestion = () => false): Promise<void> {
   const format = textFlag(job.flags, "writeOut");
   const isForPerson = process.stdout.isTTY && !job.connection.isEtcdctl && !isSet(job.flags, "hex");
   const isReadable = format === "readable" || (format === "auto" && isForPerson);

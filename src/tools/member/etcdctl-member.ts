@@ -8,15 +8,15 @@ import { fieldLines, goMessage, headerLines } from "../../terminal/output/go.ts"
 import type { Result } from "../../terminal/output/print.ts";
 import { quote } from "../../terminal/output/text.ts";
 import { askAt, endpointsOf, orNote, rowsResult } from "../endpoint.ts";
-import type { Group } from "../frame/command.ts";
-import { type Job, storeCommand } from "../frame/job.ts";
+import type { Command, Group, StoreJob } from "../frame/command.ts";
 
 const formats = ["simple", "json"];
 const ONE_MEMBER = { formats, args: { "<id>": "the member's id in hexadecimal, as endpoint status shows it" } };
 const PEER_URLS_FLAG = { "--peer-urls <urls>": "the URLs at which other servers reach it, with commas" };
 
-const list = storeCommand({
+const list: Command = {
   name: "list",
+  needs: "store",
   summary: "list the members",
   flags: { "--consistency <level>": "s: from one server, even without a quorum (default); l: linearizable" },
   formats: [...formats, "fields", "table", "protobuf"],
@@ -31,10 +31,11 @@ const list = storeCommand({
       fields: () => [...headerLines(header), ...members.flatMap(memberFields)],
     });
   },
-});
+};
 
-const add = storeCommand({
+const add: Command = {
   name: "add",
+  needs: "store",
   summary: "add a member, and print the variables to start its server with",
   args: { "<name>": "the name of the new member" },
   flags: { ...PEER_URLS_FLAG, "--learner": "it does not vote until it is promoted" },
@@ -54,46 +55,50 @@ const add = storeCommand({
     ];
     await job.show({ simple: () => [...simple(), "", ...variables], json });
   },
-});
+};
 
-const remove = storeCommand({
+const remove: Command = {
   ...ONE_MEMBER,
   name: "remove",
+  needs: "store",
   summary: "remove a member for good",
   async run(job) {
     const id = idOf(job);
     await job.show(changed(job, id, "removed from", await job.caller.writeOnce(Membership.remove, { id })));
   },
-});
+};
 
-const promote = storeCommand({
+const promote: Command = {
   ...ONE_MEMBER,
   name: "promote",
+  needs: "store",
   summary: "give a learner a vote",
   async run(job) {
     const id = idOf(job);
     await job.show(changed(job, id, "promoted in", await job.caller.writeOnce(Membership.promote, { id })));
   },
-});
+};
 
-const update = storeCommand({
+const update: Command = {
   ...ONE_MEMBER,
   name: "update",
+  needs: "store",
   summary: "set a member's peer URLs; then start it at that address",
   flags: PEER_URLS_FLAG,
   async run(job) {
     const id = idOf(job);
     await job.show(changed(job, id, "updated in", await job.caller.writeOnce(Membership.update, { id, peerUrls: peerUrlsOf(job) })));
   },
-});
+};
 
 /** For `synodctl` only: `synod` has a `member` of its own. */
 export const member: Group = { name: "member", summary: "list, add and remove members", commands: [list, add, remove, promote, update] };
 
 /** Only the leader takes this request, so it is looked for among the endpoints. */
-export const moveLeader = storeCommand({
+export const moveLeader: Command = {
   ...ONE_MEMBER,
   name: "move-leader",
+  needs: "store",
   summary: "make another member the leader",
   async run(job) {
     const id = idOf(job);
@@ -108,10 +113,10 @@ export const moveLeader = storeCommand({
     }
     throw badArgument(`no leader endpoint given at [${endpoints.join(" ")}]`, "synod endpoint status --cluster");
   },
-});
+};
 
 /** With --hex, etcdctl prints ids for tools such as jq, which round large numbers. Its release 3.5 writes `clientURLS` then, and empty fields. */
-function jsonOf({ connection, flags }: Job, response: object): object {
+function jsonOf({ connection, flags }: StoreJob, response: object): object {
   const isHex = connection.isEtcdctl && isSet(flags, "hex");
   const convert = (_name: string, value: unknown): unknown => {
     if (typeof value === "object" && value !== null && "ID" in value) {
@@ -122,14 +127,14 @@ function jsonOf({ connection, flags }: Job, response: object): object {
   return isHex ? JSON.parse(JSON.stringify(goMessage(response), convert)) : goMessage(response);
 }
 
-function idOf({ args: [text = ""] }: Job): bigint {
+function idOf({ args: [text = ""] }: StoreJob): bigint {
   if (!/^[0-9a-f]{1,16}$/i.test(text)) {
     throw badArgument(`the member's id is '${text}'; expected up to 16 hexadecimal digits`, "synod endpoint status --cluster");
   }
   return BigInt(`0x${text}`);
 }
 
-function peerUrlsOf({ flags }: Job): readonly string[] {
+function peerUrlsOf({ flags }: StoreJob): readonly string[] {
   const urls = textFlag(flags, "peerUrls");
   if (!urls) {
     throw badArgument("--peer-urls is missing", "--peer-urls=http://10.0.0.4:2380");
@@ -138,7 +143,7 @@ function peerUrlsOf({ flags }: Job): readonly string[] {
 }
 
 function changed(
-  job: Job,
+  job: StoreJob,
   id: bigint,
   verb: string,
   response: { readonly header: ResponseHeader },

@@ -14,12 +14,12 @@ import { badArgument, CliError } from "../../terminal/errors.ts";
 import { camelCase, parseTimeout, textFlag } from "../../terminal/flags.ts";
 import { note, print } from "../../terminal/output/print.ts";
 import { interruption } from "../../terminal/signals.ts";
+import type { StoreJob } from "../frame/command.ts";
 import { destinationLookup, destinationOptions } from "../frame/destination.ts";
-import type { Job } from "../frame/job.ts";
 
 const PLAIN_FLAGS = ["prefix", "dest-prefix", "no-dest-prefix", "rev", "max-txn-ops", "dry-run"];
 
-export async function runExactMirror(job: Job): Promise<void> {
+export async function runExactMirror(job: StoreJob): Promise<void> {
   const other = PLAIN_FLAGS.find((name) => job.flags[camelCase(name)]);
   if (other !== undefined) {
     throw badArgument(`--exact copies every revision of the whole store, and excludes --${other}`, "the command with one of them");
@@ -46,12 +46,12 @@ export async function runExactMirror(job: Job): Promise<void> {
 }
 
 /** The target has the source's users, so the source's login does, and the target's never goes to an old address. It is not sent without TLS. */
-function successorOf({ connection: { endpoints, login } }: Job, { tls, files }: ConnectionOptions): Caller {
+function successorOf({ connection: { endpoints, login } }: StoreJob, { tls, files }: ConnectionOptions): Caller {
   return new Caller(endpoints, tls === undefined ? {} : { tls, files, login });
 }
 
 /** Completes the commands in a hint. The target's addresses are those that are dialled: they may have got their port from the source. */
-function withFlags(hint: string, job: Job, { endpoints }: Caller): string {
+function withFlags(hint: string, job: StoreJob, { endpoints }: Caller): string {
   const hasTls = splitAddresses(job.args[0] ?? "").some(asksForTls);
   const dialled = flagLookup({ endpoints: endpoints.join(), insecureTransport: hasTls ? false : undefined });
   const target: Lookup = (name) => dialled(name) ?? destinationLookup(job)(name);

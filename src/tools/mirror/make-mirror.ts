@@ -18,8 +18,8 @@ import { type Change, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/cha
 import { note, print } from "../../terminal/output/print.ts";
 import { ifStdoutFails } from "../../terminal/output/stdout.ts";
 import { bytesOf, textOf } from "../../terminal/output/text.ts";
+import type { Command } from "../frame/command.ts";
 import { DESTINATION_FLAGS, destinationOf, explainAtDestination } from "../frame/destination.ts";
-import { storeCommand } from "../frame/job.ts";
 import { Copier, type Write } from "./copier.ts";
 
 /** How often the number of written keys is printed, as in etcdctl. Milliseconds. */
@@ -36,8 +36,9 @@ the mirror says so. Exit status 0 means that the destination has everything, and
 down: switch the clients to it.`;
 
 /** Without --exact it ends only by a signal or an error. */
-export const makeMirror = storeCommand({
+export const makeMirror: Command = {
   name: "make-mirror",
+  needs: "store",
   summary: "copy keys to another cluster and keep them up to date",
   isPatient: true,
   args: { "<destination>": "host:port of its servers, separated by commas" },
@@ -118,7 +119,7 @@ export const makeMirror = storeCommand({
       throw hasCode(error, "compacted") ? explainRequest(error as StoreError).with({ hint: ANEW }) : error;
     }
   },
-});
+};
 
 /**
  * Throws if a side answers as another cluster than before. A wiped destination lacks the first copy, and a wiped source has other keys.

@@ -1,9 +1,9 @@
 /** The program under the name `etcdctl` (launcher/names.ts). It has those habits of etcdctl that scripts count on and `synodctl` refuses. */
 import { asksForTls } from "../../base/address.ts";
 import { type ConnectionOptions, type Lookup, settingLookup, switchOf } from "../../connect/options.ts";
-import { CliError, EXIT } from "../../terminal/errors.ts";
+import { CliError } from "../../terminal/errors.ts";
 import { print, warn } from "../../terminal/output/print.ts";
-import type { Command, Group, Program } from "../frame/command.ts";
+import type { Command, Group, Job, Program } from "../frame/command.ts";
 
 /** The release of etcdctl whose columns are printed. Scripts choose by it which column to read. */
 const VERSION_LINES = ["etcdctl version: 3.5.30", "API version: 3.5"];
@@ -33,7 +33,7 @@ export function asEtcdctl(program: Program): Program {
 
 function adapted(command: Command): Command {
   if (command.name === "version") {
-    return { ...command, run: ({ program }) => print([...VERSION_LINES, `${program.name} ${program.version()}`]).then(() => EXIT.ok) };
+    return { ...command, run: ({ program }: Job) => print([...VERSION_LINES, `${program.name} ${program.version()}`]) };
   }
   return IGNORE_EXTRA_ARGUMENTS.includes(command.name) ? { ...command, args: { ...command.args, "[ignored...]": "" } } : command;
 }

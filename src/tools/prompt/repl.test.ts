@@ -140,7 +140,7 @@ test("a server's refusal is an answer, not an end", async () => {
   });
   const { error } = await interpreter.run("PUT a 1", NEVER);
   assert.match(error?.message ?? "", /needs 3 of 5 servers, 2 answer/);
-  assert.equal(error?.exitCode, 4);
+  assert.equal(error?.exitCode, 1);
   assert.equal(await say(interpreter, "GET a"), "Key not found.");
 });
 
@@ -203,7 +203,7 @@ test("the tour of a store that refuses goes on and fails", async () => {
     },
   });
   const output = new PassThrough({ encoding: "utf8" });
-  assert.equal(await runTour(interpreter, output, NEVER), 4);
+  assert.equal(await runTour(interpreter, output, NEVER), 1);
   assert.match(
     String(output.read()),
     /> DELETE Paris\nError: 127\.0\.0\.1:\d+: no coordinator; the write may [\s\S]*> GET Hanoi\nVietnam\n/,

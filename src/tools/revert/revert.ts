@@ -20,7 +20,7 @@ import { note, print, printEach } from "../../terminal/output/print.ts";
 import { ifStdoutFails } from "../../terminal/output/stdout.ts";
 import { printable, textOf } from "../../terminal/output/text.ts";
 import { interruption } from "../../terminal/signals.ts";
-import { type Job, storeCommand } from "../frame/job.ts";
+import type { Command, StoreJob } from "../frame/command.ts";
 import { changeOf } from "../keys/changes.ts";
 import { absent } from "../keys/history.ts";
 import { spanOf } from "../keys/requests.ts";
@@ -33,7 +33,7 @@ const LINES_MAX = BATCH_KEYS_MAX;
 
 /** One run. It undoes the writes after `revisionBack` up to `revisionLast`; without `revisionBack`, a deletion. */
 type Run = {
-  readonly job: Job;
+  readonly job: StoreJob;
   readonly port: CallerPort;
   readonly span: Span;
   readonly revisionBack: number | undefined;
@@ -47,8 +47,9 @@ type Run = {
 type Planned = Plan & { readonly deletions: Deletions };
 
 /** A revert is a new write, so it can be reverted too. */
-export const revert = storeCommand({
+export const revert: Command = {
   name: "revert",
+  needs: "store",
   summary: "give a key its earlier value again, or bring back a deleted folder",
   args: { "<key>": "the key" },
   flags: {
@@ -73,12 +74,12 @@ So is a key that another client writes meanwhile. After an interruption, run the
       throw explainRequest(error).with({ hint: `a later revision, or ${ARCHIVE_HINT}` });
     }
   },
-});
+};
 
 /** Only `synod` has the command, so the hint must not have the form that `asTyped` rewrites. */
 const ARCHIVE_HINT = "'archive revert' of the program synod,\nwhich needs an archive, and works after a compaction";
 
-async function begin(job: Job, port: CallerPort): Promise<Run> {
+async function begin(job: StoreJob, port: CallerPort): Promise<Run> {
   const span = spanOf(job);
   const [given, to] = [numberFlag(job.flags, "rev", 1), numberFlag(job.flags, "to", 1)];
   const isPrefix = isSet(job.flags, "prefix");

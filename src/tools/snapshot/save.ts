@@ -19,8 +19,7 @@ import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
 import { writeWhole } from "../../terminal/output/whole-file.ts";
 import { interruption } from "../../terminal/signals.ts";
 import { missing } from "../endpoint.ts";
-import type { Group } from "../frame/command.ts";
-import { type Job, storeCommand } from "../frame/job.ts";
+import type { Command, Group, StoreJob } from "../frame/command.ts";
 
 const ANY_READ = { key: FIRST_KEY, countOnly: true };
 /**
@@ -34,8 +33,9 @@ const CURRENT = {
 };
 const WITHOUT_QUORUM = "To rescue the data of a cluster without a quorum, add --allow-stale; that copy may lack the newest writes";
 
-const save = storeCommand({
+const save: Command = {
   name: "save",
+  needs: "store",
   summary: "save the whole store to a file",
   isPatient: true,
   args: { "<file>": "it is replaced once the snapshot is complete; - is stdout" },
@@ -58,9 +58,9 @@ const save = storeCommand({
       clearProgress();
     }
   },
-});
+};
 
-async function saveToFile(job: Job, file: string): Promise<void> {
+async function saveToFile(job: StoreJob, file: string): Promise<void> {
   const signal = interruption();
   try {
     await writeWhole(file, blobsFor(job, signal));
@@ -71,14 +71,14 @@ async function saveToFile(job: Job, file: string): Promise<void> {
   await print([`Snapshot saved at ${file}`]);
 }
 
-async function saveToPipe(job: Job, pipe: Pipe): Promise<void> {
+async function saveToPipe(job: StoreJob, pipe: Pipe): Promise<void> {
   for await (const blob of blobsFor(job)) {
     await pipe.write(blob);
   }
   note(`Snapshot written to ${pipe.name}`);
 }
 
-async function* blobsFor({ caller, flags, connection }: Job, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
+async function* blobsFor({ caller, flags, connection }: StoreJob, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
   if (connection.isEtcdctl === true) {
     // Under that name the wait for the first answer has no end. It must be a wait for a server, and not for its quorum.
     await caller

@@ -1,12 +1,12 @@
 /** The command lines of `synod top` and `synod du`. Their code loads when they run. */
 import type { Command } from "../frame/command.ts";
 
-const tools = () => import("../programs/operator-commands.ts");
-const SHARED = { formats: ["auto", "table", "json"], connects: true };
+const FORMATS = ["auto", "table", "json"];
 
 export const top: Command = {
-  ...SHARED,
   name: "top",
+  needs: "store",
+  formats: FORMATS,
   summary: "show which prefix or caller writes, reads and is refused most",
   flags: {
     "--by <what>": "prefix (default) or caller",
@@ -30,16 +30,17 @@ Columns, added up over all servers:
 
 Rates by prefix are estimates beyond 1,000 requests in a sample. A range or a transaction counts under one of its keys.
 In JSON, null is an unknown rate, and "missing" names the servers that were not counted.`,
-  run: async ({ flags }) => (await tools()).runTop(flags),
+  run: async (job) => (await import("./top.ts")).runTop(job),
 };
 
 export const du: Command = {
-  ...SHARED,
   name: "du",
+  needs: "store",
+  formats: FORMATS,
   summary: "show which prefix holds the most data",
   args: { "[prefix]": "the beginning of the keys, such as app/ (default: all keys)" },
   flags: { "--depth <n>": "levels of folders below the prefix (default 2); 0 gives only the total" },
   notes: `It counts the current keys and values, without their history. On etcd it has to read all values.
 A terminal gets a table of the largest prefixes. A pipe gets a line of JSON for each prefix.`,
-  run: async ({ args: [prefix = ""], flags }) => (await tools()).runDu(prefix, flags),
+  run: async (job) => (await import("./du.ts")).runDu(job),
 };

@@ -4,18 +4,17 @@ import { Keyspace } from "../../api/gen/keyspace_pb.ts";
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { folderLength } from "../../base/folders.ts";
 import { formatBytes } from "../../base/quantities.ts";
-import { Caller } from "../../client/calls/caller.ts";
+import type { Caller } from "../../client/calls/caller.ts";
 import { hasCode } from "../../client/checks.ts";
 import { readPages } from "../../client/store/reads.ts";
 import { KV } from "../../client/wire/etcd.ts";
 import { idOf, prefixSpan, type Span } from "../../client/wire/keys.ts";
 import { methodOf } from "../../connect/admin-client.ts";
-import { clientOptions } from "../../connect/client-options.ts";
 import { EXIT, refusal } from "../../terminal/errors.ts";
-import type { Flags } from "../../terminal/flags.ts";
 import { note, print, warn } from "../../terminal/output/print.ts";
 import { renderTable } from "../../terminal/output/table.ts";
 import { bytesOf, textOf } from "../../terminal/output/text.ts";
+import type { StoreJob } from "../frame/command.ts";
 import { narrowedText } from "../keys/browse.ts";
 import { withinRights } from "../keys/readable.ts";
 import { depthOf, wantsJson } from "./flags.ts";
@@ -28,10 +27,8 @@ type Sum = { keys: number; bytes: number };
 type Folder = Sum & { readonly name: Uint8Array };
 type Query = { readonly caller: Caller; readonly prefix: Uint8Array; readonly depth: number };
 
-export async function runDu(prefix: string, flags: Flags): Promise<number> {
+export async function runDu({ args: [prefix = ""], flags, caller }: StoreJob): Promise<number> {
   const depth = depthOf(flags, 0);
-  const connection = await clientOptions(flags);
-  await using caller = new Caller(connection.endpoints, connection);
   const query = { caller, prefix: bytesOf(prefix), depth };
   const read = async (spans: ReadonlyArray<Required<Span>>): Promise<readonly Folder[]> => {
     // Usage leaves out in silence what the user may not read, while a range is refused.

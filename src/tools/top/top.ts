@@ -1,14 +1,14 @@
 /** `synod top`: picks the best source that the store and the user's rights allow, and shows its samples. */
 import { setTimeout as pause } from "node:timers/promises";
 import { ORDERS } from "../../api/operator/traffic.ts";
-import { Caller } from "../../client/calls/caller.ts";
+import type { Caller } from "../../client/calls/caller.ts";
 import { hasCode } from "../../client/checks.ts";
 import { NEVER, within } from "../../client/waiting.ts";
-import { clientOptions } from "../../connect/client-options.ts";
 import { badArgument, CliError, EXIT } from "../../terminal/errors.ts";
 import { type Flags, numberFlag, oneOf, parseTimeout, textFlag, variable } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output/print.ts";
 import { interruption } from "../../terminal/signals.ts";
+import type { StoreJob } from "../frame/command.ts";
 import { Counters, TRAFFIC } from "./counters.ts";
 import { depthOf, wantsJson } from "./flags.ts";
 import { Screen, terminalSize } from "./screen.ts";
@@ -22,10 +22,8 @@ const FIRST_SAMPLE_MS = 500;
 
 type Options = Pick<View, "by" | "order"> & { readonly depth: number; readonly intervalMs: number; readonly count: number | undefined };
 
-export async function runTop(flags: Flags): Promise<number> {
+export async function runTop({ flags, caller }: StoreJob): Promise<number> {
   const options = optionsOf(flags);
-  const connection = await clientOptions(flags);
-  await using caller = new Caller(connection.endpoints, connection);
   const stop = new AbortController();
   try {
     const source = await openSource(caller, options, stop.signal);

@@ -88,7 +88,7 @@ test("our commands take every flag that the help of etcdctl lists for them", { s
   assert.ok(global.includes("--endpoints"));
   const lacking: string[] = [];
   for (const parent of [member, ...Object.values(COMMANDS).flat()]) {
-    for (const command of ("run" in parent ? [parent] : parent.commands).filter(({ connects }) => connects)) {
+    for (const command of ("run" in parent ? [parent] : parent.commands).filter(({ needs }) => needs)) {
       const path = command === parent ? [command.name] : [parent.name, command.name];
       const ours = namesIn(Object.keys({ ...ownFlags(command), ...CONNECTION_FLAGS }));
       const theirs = [...global, ...(await flagsOf([...path, "--help"]))];

@@ -63,7 +63,7 @@ test("a leftover secret beats neither a certificate nor a login", async (t) => {
     await t.test("after a refusal the secret is tried, but it hides neither that nor a wrong password", async () => {
       await expect(`backup 5.backup ${alice}`, holder, 0, /verified/);
       await expect(`backup 6.backup ${alice}`, stranger, 4, /^(?![\s\S]*fingerprint).*permission denied/);
-      await expect(`backup 7.backup ${alice} --user root:wrong`, holder, 4, /authentication failed/);
+      await expect(`backup 7.backup ${alice} --user root:wrong`, holder, 2, /authentication failed/);
     });
 
     await t.test("a context that trusts any server does not switch off --cacert", async () => {

@@ -8,7 +8,6 @@ import { Caller } from "../../../../src/client/calls/caller.ts";
 import type { StoreError, StoreErrorCode } from "../../../../src/client/error.ts";
 import { failure } from "../../../../src/client/testing/failure.ts";
 import { KV, Lease } from "../../../../src/client/wire/etcd.ts";
-import { requestExitCode } from "../../../../src/connect/failures.ts";
 import { explain } from "../../../../src/connect/synod-failures.ts";
 import { Authentication, Roles, Upkeep, Users } from "../../../../src/connect/wire.ts";
 import type { CallStatus } from "../../../../src/grpc/channel.ts";
@@ -26,7 +25,7 @@ const key = Buffer.from("a");
 /** All that programs and scripts learn from an error, and its hint. */
 function verdictOf(error: StoreError) {
   const { hint = "", exitCode } = explain(error) ?? {};
-  return { code: error.code, outcome: error.outcome, hint, exitCodes: [exitCode, requestExitCode(error)] };
+  return { code: error.code, outcome: error.outcome, hint, exitCode };
 }
 
 /** The same answer, with words that would mean another error from etcd. */

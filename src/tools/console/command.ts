@@ -1,0 +1,9 @@
+/** The words of `synod console`. */
+import type { Command } from "../frame/command.ts";
+
+export const webConsole: Command = {
+  name: "console",
+  summary: "print a link to the web console, valid for 12 hours",
+  needs: "admin",
+  run: async ({ flags }) => (await import("./console.ts")).runConsole(flags),
+};
