@@ -2,7 +2,7 @@
 
 import { counted } from "../../base/quantities.ts";
 import { note, type Painted, printEach } from "./print.ts";
-import { painter } from "./table.ts";
+import { stdoutPainter } from "./screen.ts";
 import { printable } from "./text.ts";
 
 /** A key with its old and new value. Undefined means that the key is absent. */
@@ -13,7 +13,7 @@ export const DRY_RUN_FLAG = { "--dry-run": "show the changes without making them
 
 /** `+ key = new`, `~ key = old → new` or `- key = old`, in colour on a terminal. */
 export function changeLine({ key, before, after }: Change): Painted {
-  const paint = painter(process.stdout, process.env);
+  const paint = stdoutPainter();
   if (after === undefined) {
     return { painted: paint(`- ${printable(key)}`, "red") + (before === undefined ? "" : ` = ${printable(before)}`) };
   }

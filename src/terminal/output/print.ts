@@ -44,6 +44,11 @@ export function print(lines: Iterable<Line>): Promise<void> {
   return printWith(lines, addLine);
 }
 
+/** Prints a text that has its own line ends. */
+export function printText(text: Line): Promise<void> {
+  return printWith([text], addPart);
+}
+
 /** Prints `goJson` of a value as one line, without holding all of it. */
 export function printJson(value: unknown): Promise<void> {
   return printWith(chain([goJsonParts(value), ["\n"]]), addPart);
