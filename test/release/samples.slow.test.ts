@@ -147,7 +147,7 @@ test("what 0.2.0 wrote with a wrong state hash is rescued", async (t) => {
     const { status, stdout, stderr } = await synod(["backup", "--verify", at("backup")]);
     assert.equal(status, 0, stderr);
     assert.doesNotMatch(stdout, /whole/);
-    assert.match(stderr, /^warning: The state hash cannot be checked/m);
+    assert.match(stderr, /^Warning: The state hash cannot be checked/m);
     const revision = Number(/revision (\d+),/.exec(stdout)?.[1]);
     const then = { ...written, writes: written.writes.filter((write) => write.revision <= revision) };
     await command("restore", at("backup"), "--to", at("restored"), "--address", address);

@@ -1,4 +1,5 @@
 /** `synod backup`: saves a running store to a file, or verifies such a file. */
+
 import { resolve } from "node:path";
 import { counted } from "../../base/quantities.ts";
 import { AdminClient } from "../../connect/admin-client.ts";
@@ -6,10 +7,11 @@ import { operatorOptions } from "../../connect/client-options.ts";
 import { badArgument, EXIT } from "../../terminal/errors.ts";
 import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.ts";
 import { type Pipe, pipeFor } from "../../terminal/output/pipe.ts";
-import { progressLine } from "../../terminal/output/progress.ts";
+import { warn } from "../../terminal/output/print.ts";
+import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
 import { interruption } from "../../terminal/signals.ts";
 import { describeBackup } from "./facts.ts";
-import { inputPath, reading, told, warn } from "./file-work.ts";
+import { inputPath, reading } from "./input.ts";
 import { Series } from "./series.ts";
 
 /** Scripts look for the word "verified", so only one of these has it. */
@@ -55,9 +57,9 @@ function keptOf(directory: string, flags: Flags): { readonly count: number; read
 
 async function verify(path: string): Promise<void> {
   const { inspectBackup } = await import("../../main/files/last-resort.ts");
-  const facts = await told(inspectBackup(path, reading()));
+  const facts = await inspectBackup(path, reading()).finally(clearProgress);
   process.stdout.write(describeBackup(path, facts));
-  warn(facts.warnings);
+  facts.warnings.forEach(warn);
 }
 
 /** Old backups go only after the new one is read back. */
@@ -78,10 +80,10 @@ async function saveToFile(client: AdminClient, path: string): Promise<void> {
   const { saveBackup } = await import("../../main/files/save-backup.ts");
   const signal = interruption();
   const watching = { catchSignals: () => signal, onWritten: progressLine("Saving"), onRead: progressLine("Verifying") };
-  const { held, bytes, depth, warnings } = await told(saveBackup(path, client.backup({ signal }), watching));
+  const { held, bytes, depth, warnings } = await saveBackup(path, client.backup({ signal }), watching).finally(clearProgress);
   const content = held === undefined ? "" : `revision ${held.revision}, ${counted(held.keys, "key")}, `;
   process.stdout.write(`${path}: ${content}${bytes} bytes, ${CHECKED[depth]}.\n`);
-  warn(warnings);
+  warnings.forEach(warn);
 }
 
 async function saveToPipe(client: AdminClient, pipe: Pipe): Promise<void> {
@@ -93,6 +95,6 @@ async function saveToPipe(client: AdminClient, pipe: Pipe): Promise<void> {
     onWritten(written);
     return pipe.write(piece);
   };
-  const { bytes } = await told(saveBackup(write, client.backup()));
+  const { bytes } = await saveBackup(write, client.backup()).finally(clearProgress);
   process.stderr.write(`${pipe.name}: ${bytes} bytes.\n`);
 }

@@ -5,13 +5,14 @@
  * nothing that the copy lacks. Synod forms a cluster only of all members, and etcd only of a majority, each with the same copy.
  * stopped.ts has the argument for a Synod that does not run.
  */
+
 import { rmdirSync } from "node:fs";
 import { NodeFileSystem } from "../../main/adapters/node-file-system.ts";
 import { asTyped, shellWord } from "../../terminal/as-typed.ts";
 import { badArgument, EXIT, refusal } from "../../terminal/errors.ts";
 import { type Flags, isSet, oneOf, textFlag } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output/print.ts";
-import { told } from "../backup/file-work.ts";
+import { clearProgress } from "../../terminal/output/progress.ts";
 import { connectionTo, withServiceSecret } from "./cluster.ts";
 import { check, copy, verify } from "./copying.ts";
 import { acceptedIn } from "./differences.ts";
@@ -63,7 +64,7 @@ export async function runStep(step: keyof typeof STEPS, request: Pick<Request, "
       }
       move.settle();
     }
-    await print(await told(STEPS[step]({ member, connection, from, to, move, isDry, accepted, commandFor, readAgain })));
+    await print(await STEPS[step]({ member, connection, from, to, move, isDry, accepted, commandFor, readAgain }).finally(clearProgress));
     return EXIT.ok;
   } finally {
     await lock.release();

@@ -7,6 +7,7 @@ import { certs } from "../certs/command.ts";
 import { checkHistory } from "../check-history/command.ts";
 import { webConsole } from "../console/command.ts";
 import type { Command, Group, Program } from "../frame/command.ts";
+import { explainFiles } from "../frame/storage-error.ts";
 import { markBootstrapped } from "../mark-bootstrapped.ts";
 import { handover, member } from "../member/command.ts";
 import { migrate } from "../migrate/command.ts";
@@ -46,6 +47,7 @@ function withFileCommands(command: Command | Group): Command | Group {
 export const SYNOD: Program = {
   ...STORE_PROGRAM,
   notes: EXAMPLES,
+  explain: (error) => explainFiles(error) ?? STORE_PROGRAM.explain(error),
   async admin(from) {
     const { AdminClient } = await import("../../connect/admin-client.ts");
     return new AdminClient("flags" in from ? await operatorOptions(from.flags) : from);

@@ -14,6 +14,5 @@ export const recover: Command = {
     "--salvage": "use what is sound in damaged directories, instead of refusing them",
     "--yes": "do not ask for confirmation",
   },
-  run: async ({ args, flags: { from, ...flags } }) =>
-    (await import("./recover.ts")).runRecover({ ...flags, from: from && [from, args].flat() }),
+  run: async (job) => (await import("./recover.ts")).runRecover(job),
 };

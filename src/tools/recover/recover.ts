@@ -8,15 +8,16 @@ import { parseAddress } from "../../base/address.ts";
 import { LIMITS } from "../../core/server/terms/config.ts";
 import { asTyped } from "../../terminal/as-typed.ts";
 import { confirm } from "../../terminal/confirm.ts";
-import { badArgument, CliError, EXIT } from "../../terminal/errors.ts";
+import { badArgument } from "../../terminal/errors.ts";
 import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.ts";
-import { progressLine } from "../../terminal/output/progress.ts";
+import { print } from "../../terminal/output/print.ts";
+import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
 import { interruption } from "../../terminal/signals.ts";
-import { told } from "../backup/file-work.ts";
+import type { Job } from "../frame/command.ts";
 
-/** Resolves to the exit status. */
-export async function runRecover(flags: Flags): Promise<number> {
-  const from = directories(flags);
+export async function runRecover(job: Job): Promise<void> {
+  const { flags } = job;
+  const from = directories(job);
   const { to: asked, address, bump } = target(flags);
   const to = realPath(asked);
   const above = from.find((path) => to === path || to.startsWith(`${path}${sep}`));
@@ -29,25 +30,19 @@ export async function runRecover(flags: Flags): Promise<number> {
   }
   const { prepare } = await import("../../main/files/last-resort.ts");
   const watching = { onRead: progressLine("Reading"), onWritten: progressLine("Writing"), catchSignals: interruption };
+  const recovery = await prepare(from, to, address, { ...watching, bump, salvages: isSet(flags, "salvage") }).finally(clearProgress);
   try {
-    const recovery = await told(prepare(from, to, address, { ...watching, bump, salvages: isSet(flags, "salvage") }));
-    try {
-      process.stdout.write(`${recovery.report.join("\n")}\n`);
-      await confirm(flags, { word: "recover", purpose: "make it", otherwise: "nothing was made" });
-      await told(recovery.carryOut());
-    } finally {
-      await recovery.release();
-    }
-    process.stdout.write(asTyped(nextSteps(recovery.replica, to, address)));
-    return EXIT.ok;
-  } catch (error) {
-    throw refusal(error) ?? error;
+    await print(recovery.report);
+    await confirm(flags, { word: "recover", purpose: "make it", otherwise: "nothing was made" });
+    await recovery.carryOut().finally(clearProgress);
+  } finally {
+    await recovery.release();
   }
+  await print([asTyped(nextSteps(recovery.replica, to, address))]);
 }
 
-function directories(flags: Flags): readonly string[] {
-  const { from } = flags;
-  const texts = Array.isArray(from) ? from.map(String) : [];
+function directories({ args, flags: { from } }: Job): readonly string[] {
+  const texts = Array.isArray(from) ? [...from.map(String), ...args] : [];
   if (texts.length === 0) {
     throw badArgument("--from is missing: the data directories that are left", "synod recover --help");
   }
@@ -106,17 +101,9 @@ export function paxosAddress(text: string, flag = "--address"): string {
   return address.canonical;
 }
 
-/** Recognises the error for mismatched directories by its name, so that this file need not load the protocol. */
-function refusal(error: unknown): CliError | undefined {
-  return error instanceof Error && error.name === "RecoveryRefused"
-    ? new CliError(error.message, { exitCode: EXIT.invalidInput, cause: error })
-    : undefined;
-}
-
 function nextSteps(replica: number, to: string, address: string): string {
   return `Made ${to}: replica ${replica}, the only voter. Now:
   1. Start it: synod server with data_dir:'${to}', my_paxos:'${address}', and the list of replicas as before (with ${address} in it).
      Keep all its other settings, above all those for TLS.
-  2. Set the data directories of all other servers aside, and start those servers with empty ones: they join by themselves.
-`;
+  2. Set the data directories of all other servers aside, and start those servers with empty ones: they join by themselves.`;
 }

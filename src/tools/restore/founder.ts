@@ -2,9 +2,9 @@
 import { counted } from "../../base/quantities.ts";
 import type { restoreAsFounder } from "../../main/files/last-resort.ts";
 import { type Flags, isSet } from "../../terminal/flags.ts";
-import { progressLine } from "../../terminal/output/progress.ts";
+import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
 import { interruption } from "../../terminal/signals.ts";
-import { inputPath, reading, told } from "../backup/file-work.ts";
+import { inputPath, reading } from "../backup/input.ts";
 
 type Options = Omit<Parameters<typeof restoreAsFounder>[0], "path" | "skipHashCheck"> & {
   /** The sentence that tells the operator what to do next. */
@@ -12,16 +12,14 @@ type Options = Omit<Parameters<typeof restoreAsFounder>[0], "path" | "skipHashCh
 };
 
 /** Makes one member's data directory from `file`, and reports it. Resolves to the warnings, which the caller prints. */
-export async function restoreAndReport(file: string, flags: Flags, { next, ...options }: Options): Promise<readonly (string | null)[]> {
+export async function restoreAndReport(file: string, flags: Flags, { next, ...options }: Options): Promise<readonly string[]> {
   const path = inputPath(file);
   const { restoreAsFounder } = await import("../../main/files/last-resort.ts");
   const { onUnpacked, onProgress } = reading();
-  const { store, fingerprint, outlook, warnings } = await told(
-    restoreAsFounder(
-      { ...options, path, skipHashCheck: isSet(flags, "skipHashCheck"), onProgress, onWritten: progressLine("Writing") },
-      { onUnpacked, catchSignals: interruption },
-    ),
-  );
+  const { store, fingerprint, outlook, warnings } = await restoreAsFounder(
+    { ...options, path, skipHashCheck: isSet(flags, "skipHashCheck"), onProgress, onWritten: progressLine("Writing") },
+    { onUnpacked, catchSignals: interruption },
+  ).finally(clearProgress);
   const made = `Made ${options.to}: snapshot ${fingerprint}, revision ${store.revision}, ${counted(store.stats().keys, "key")}.`;
   process.stdout.write(`${made}\n${next}\n${outlook}\n`);
   return warnings;

@@ -1,13 +1,15 @@
 /** `synod restore`: makes the data directory of one server of a new cluster from a backup. */
+
 import { clientAddressBeside } from "../../api/operator/join-command.ts";
 import { quoteText } from "../../main/settings/sources/text-format.ts";
 import { asTyped } from "../../terminal/as-typed.ts";
 import { EXIT } from "../../terminal/errors.ts";
 import { type Flags, isSet } from "../../terminal/flags.ts";
-import { progressLine } from "../../terminal/output/progress.ts";
+import { warn } from "../../terminal/output/print.ts";
+import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
 import { interruption } from "../../terminal/signals.ts";
 import { describeBackup } from "../backup/facts.ts";
-import { inputPath, reading, told, warn } from "../backup/file-work.ts";
+import { inputPath, reading } from "../backup/input.ts";
 import { bumpOf, target } from "../recover/recover.ts";
 import { restoreAndReport } from "./founder.ts";
 import { checkMembers, type Member, memberOf } from "./member.ts";
@@ -36,7 +38,7 @@ async function restoreMember(file: string, flags: Flags, member: Member): Promis
     checkRoster: (roster) => checkMembers(member, roster),
     next,
   });
-  warn(warnings);
+  warnings.forEach(warn);
 }
 
 /** One server is the new cluster at once, and empty ones join it. */
@@ -45,9 +47,13 @@ async function restoreFirstServer(file: string, flags: Flags): Promise<void> {
   const path = inputPath(file);
   const { restore } = await import("../../main/files/last-resort.ts");
   const skipHashCheck = isSet(flags, "skipHashCheck");
-  const made = await told(
-    restore(path, to, address, { ...reading(), bump, skipHashCheck, onWritten: progressLine("Writing"), catchSignals: interruption }),
-  );
+  const made = await restore(path, to, address, {
+    ...reading(),
+    bump,
+    skipHashCheck,
+    onWritten: progressLine("Writing"),
+    catchSignals: interruption,
+  }).finally(clearProgress);
   const inQuotes = quoteText(to).replace(/["$`\\]/g, "\\$&");
   process.stdout.write(
     asTyped(`${describeBackup(path, made)}Made ${to}: the only voter of the new cluster ${made.clusterId}. Revisions go on at ${made.revision + made.skip.by}. Now:
@@ -60,5 +66,5 @@ async function restoreFirstServer(file: string, flags: Flags): Promise<void> {
   If it had a quorum setting, give each server that one too.
 `),
   );
-  warn([...made.warnings, made.skip.warning]);
+  [...made.warnings, made.skip.warning].filter((text) => text !== null).forEach(warn);
 }

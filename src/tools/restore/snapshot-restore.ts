@@ -7,7 +7,7 @@ import { readSources } from "../../main/settings/sources/read-sources.ts";
 import { readVersion } from "../../package/root.ts";
 import { badArgument, EXIT } from "../../terminal/errors.ts";
 import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.ts";
-import { warn } from "../backup/file-work.ts";
+import { warn } from "../../terminal/output/print.ts";
 import { restoreAndReport } from "./founder.ts";
 
 /** Resolves to the exit status. */
@@ -26,7 +26,9 @@ export async function runSnapshotRestore(file: string, flags: Flags): Promise<nu
       ? `Restore the same file on each of ${founders.join(", ")}, and start them. The cluster forms once all of them run.`
       : `Start the server on it. It forms a cluster ${isListed ? "alone" : "with the servers that its settings list, which need the same snapshot"}.`;
   const warnings = await restoreAndReport(file, flags, { to, address, founders, isListed, bump, next });
-  warn([...warnings, textFlag(flags, "walDir") ? "--wal-dir is ignored: Synod keeps its log in the data directory." : null]);
+  [...warnings, textFlag(flags, "walDir") ? "--wal-dir is ignored: Synod keeps its log in the data directory." : null]
+    .filter((text) => text !== null)
+    .forEach(warn);
   return EXIT.ok;
 }
 

@@ -11,7 +11,7 @@ export const snapshotStatus: Command = {
   args: { "<file>": "a snapshot or a backup, also in gzip or zip; - is stdin" },
   flags: IGNORED_CONNECTION_FLAGS,
   formats: ["simple", "json", "fields", "table"],
-  run: async ({ args: [file = ""], flags }) => (await import("./status.ts")).runSnapshotStatus(file, flags),
+  run: async (job) => (await import("./status.ts")).runSnapshotStatus(job),
 };
 
 export const hashkv: Command = {
@@ -20,5 +20,5 @@ export const hashkv: Command = {
   args: { "<file>": "a snapshot or a backup, also in gzip or zip; - is stdin" },
   flags: { "--rev <revision>": "the revision (default: the newest)" },
   formats: ["simple", "json", "fields", "table"],
-  run: async ({ args: [file = ""], flags }) => (await import("./hashkv.ts")).runHashkv(file, flags),
+  run: async (job) => (await import("./hashkv.ts")).runHashkv(job),
 };

@@ -3,18 +3,19 @@
 import { errorText } from "../../core/kv/error.ts";
 import { FIRST_KEY, OPEN_END, REVISION_NOW } from "../../core/kv/model.ts";
 import { compactRevisionOf, PairsHash } from "../../core/kv/versions/pairs-hash.ts";
-import { EXIT, refusal } from "../../terminal/errors.ts";
-import { type Flags, numberFlag, textFlag } from "../../terminal/flags.ts";
+import { refusal } from "../../terminal/errors.ts";
+import { numberFlag } from "../../terminal/flags.ts";
 import { fieldLines } from "../../terminal/output/go.ts";
-import { show } from "../../terminal/output/print.ts";
-import { inputPath, reading, told, warn } from "../backup/file-work.ts";
+import { warn } from "../../terminal/output/print.ts";
+import { clearProgress } from "../../terminal/output/progress.ts";
+import { inputPath, reading } from "../backup/input.ts";
 import { rowsResult } from "../endpoint.ts";
+import type { Job } from "../frame/command.ts";
 
-/** Resolves to the exit status. */
-export async function runHashkv(file: string, flags: Flags): Promise<number> {
+export async function runHashkv({ args: [file = ""], flags, show }: Job): Promise<void> {
   const revision = numberFlag(flags, "rev") ?? REVISION_NOW;
   const { loadBackup } = await import("../../main/files/last-resort.ts");
-  const { store, warnings } = await told(loadBackup(inputPath(file), reading()));
+  const { store, warnings } = await loadBackup(inputPath(file), reading()).finally(clearProgress);
   const hasher = new PairsHash();
   const scan = store.openRange({ key: FIRST_KEY, rangeEnd: OPEN_END, revision }, (pair) => hasher.add(pair));
   while (!scan.step(Number.MAX_SAFE_INTEGER)) {
@@ -34,7 +35,6 @@ export async function runHashkv(file: string, flags: Flags): Promise<number> {
     json: () => ({ hash, hashRevision, compactRevision }),
     fields: () => fieldLines({ Hash: hash, "Hash revision": hashRevision, "Compact revision": compactRevision }),
   };
-  await show(result, textFlag(flags, "writeOut"));
-  warn(warnings);
-  return EXIT.ok;
+  await show(result);
+  warnings.forEach(warn);
 }

@@ -1,16 +1,15 @@
 /** `synod snapshot status`: etcdutl's command, for a file of either store. Backup jobs read its output. */
 
-import { EXIT } from "../../terminal/errors.ts";
-import { type Flags, textFlag } from "../../terminal/flags.ts";
 import { fieldLines, framedTable } from "../../terminal/output/go.ts";
-import { show } from "../../terminal/output/print.ts";
-import { inputPath, reading, told, warn } from "../backup/file-work.ts";
+import { warn } from "../../terminal/output/print.ts";
+import { clearProgress } from "../../terminal/output/progress.ts";
+import { inputPath, reading } from "../backup/input.ts";
 import { sizeText } from "../endpoint.ts";
+import type { Job } from "../frame/command.ts";
 
-/** Resolves to the exit status. */
-export async function runSnapshotStatus(file: string, flags: Flags): Promise<number> {
+export async function runSnapshotStatus({ args: [file = ""], show }: Job): Promise<void> {
   const { inspectSnapshot } = await import("../../main/files/last-resort.ts");
-  const { hash, revision, keys, bytes, version, warnings } = await told(inspectSnapshot(inputPath(file), reading()));
+  const { hash, revision, keys, bytes, version, warnings } = await inspectSnapshot(inputPath(file), reading()).finally(clearProgress);
   const row = [hash.toString(16), revision, keys, sizeText(bytes), version];
   const result = {
     simple: () => [row.join(", ")],
@@ -18,7 +17,6 @@ export async function runSnapshotStatus(file: string, flags: Flags): Promise<num
     fields: () => fieldLines({ Hash: hash, Revision: revision, Keys: keys, Size: bytes, Version: version }),
     table: () => framedTable(["HASH", "REVISION", "TOTAL KEYS", "TOTAL SIZE", "VERSION"], [row]),
   };
-  await show(result, textFlag(flags, "writeOut"));
-  warn(warnings);
-  return EXIT.ok;
+  await show(result);
+  warnings.forEach(warn);
 }
