@@ -59,7 +59,7 @@ export const compare: Command = {
       }
       return await compareWith(job, saved, `in ${file}`);
     }
-    await using other = await destinationOf(job);
+    const other = await destinationOf(job);
     return await compareWith(job, await takeInventory(other, prefix ?? "", await revisionOf(other, prefix ?? "")), `at ${args[0]}`);
   },
 };

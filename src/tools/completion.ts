@@ -1,13 +1,8 @@
-/**
- * Completion for bash, zsh and fish. Each script hands the line to the hidden command `__complete`, which knows the commands and asks the
- * store for keys. A key must never reach a shell in a form that the shell would run.
- */
-import { Caller } from "../client/calls/caller.ts";
 import { readContexts } from "../connect/contexts.ts";
 import { EXIT } from "../terminal/errors.ts";
 import { type Flags, oneOf } from "../terminal/flags.ts";
 import { print } from "../terminal/output/print.ts";
-import { allFlags, type Command, commandsOf, formatsOf, type Program } from "./frame/command.ts";
+import { allFlags, type Command, commandsOf, formatsOf, type Job } from "./frame/command.ts";
 import { findCommand, leadingFlags, parseWords, syntaxOf } from "./frame/parse.ts";
 import { readLevel } from "./keys/browse.ts";
 
@@ -65,10 +60,11 @@ export const complete: Command = {
   name: "__complete",
   summary: "",
   isRaw: true,
-  async run({ args: [line = "", replaced], program }) {
+  async run(job) {
+    const [line = "", replaced] = job.args;
     const { words, last, isInQuotes } = splitLine(line);
     const [flag = ""] = /^--[\w-]+=/.exec(last) ?? [];
-    const found = await candidates(program, [...words.slice(1), ...(flag === "" ? [] : [flag.slice(0, -1)])], last.slice(flag.length));
+    const found = await candidates(job, [...words.slice(1), ...(flag === "" ? [] : [flag.slice(0, -1)])], last.slice(flag.length));
     if (found === "files") {
       return WANTS_FILES;
     }
@@ -80,7 +76,8 @@ export const complete: Command = {
   },
 };
 
-async function candidates(program: Program, before: readonly string[], typed: string): Promise<readonly string[] | "files"> {
+async function candidates(job: Job, before: readonly string[], typed: string): Promise<readonly string[] | "files"> {
+  const { program } = job;
   const { target, words, path } = findCommand(program, before);
   const command = "run" in target ? target : undefined;
   const flags = command === undefined ? leadingFlags(program) : allFlags(program, command);
@@ -101,7 +98,7 @@ async function candidates(program: Program, before: readonly string[], typed: st
   }
   const input = parseWords({ path, flags }, words);
   const name = Object.keys(target.args ?? {})[input.args.length]?.slice(1, -1) ?? "";
-  return ["key", "range_end", "prefix"].includes(name) ? await keysFor(program, input.flags, typed) : valuesFor(name);
+  return ["key", "range_end", "prefix"].includes(name) ? await keysFor(job, input.flags, typed) : valuesFor(name);
 }
 
 /** Judges by the name that the value has in --help. */
@@ -112,9 +109,9 @@ function valuesFor(name: string): readonly string[] | "files" {
   return /file|dir|command|^url$/.test(name) ? "files" : name.includes("|") ? name.split("|") : [];
 }
 
-async function keysFor(program: Program, flags: Flags, prefix: string): Promise<readonly string[]> {
+async function keysFor({ program, dial }: Job, flags: Flags, prefix: string): Promise<readonly string[]> {
   const options = await program.connection({ commandTimeout: TIMEOUT, ...flags });
-  await using caller = new Caller(options.endpoints, { ...options, waitForStartMs: 0 });
+  const caller = dial({ ...options, waitForStartMs: 0 });
   return [...(await readLevel(caller, prefix, { enough: KEYS_MAX })).keys()];
 }
 

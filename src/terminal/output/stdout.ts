@@ -30,6 +30,11 @@ export function guardStdout(): void {
   });
 }
 
+/** For a command that must clean up first: `handler` takes the place of the exit. */
+export function onStdoutFailure(handler: () => void): void {
+  process.stdout.removeAllListeners("error").on("error", handler);
+}
+
 /** Says what it means for the user if stdout fails from now on, such as "nothing was changed". */
 export function ifStdoutFails(clause: string | undefined): void {
   consequence = clause;

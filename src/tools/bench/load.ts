@@ -1,8 +1,9 @@
 /** Sends many requests at a time and measures them, for `bench` and `check perf`. It must never count a failed request as done. */
+
 import { keepAlive, NEVER, waitFor } from "../../client/waiting.ts";
+import { clearProgress, showProgress } from "../../terminal/output/progress.ts";
 
 const LIVE_LINE_MS = 200;
-const CLEAR_LINE = "\r\u001b[K";
 const BAR_COLUMNS = 40;
 
 /** The requests to send. */
@@ -76,11 +77,10 @@ export function histogram(sortedMs: Float64Array): string[] {
 
 /** Returns a function that removes the line. */
 function liveLine(text: () => string): () => void {
-  const draw = (line: string): unknown => process.stderr.isTTY && process.stderr.write(CLEAR_LINE + line);
-  draw(text());
-  const timer = setInterval(() => draw(text()), LIVE_LINE_MS);
+  showProgress(text());
+  const timer = setInterval(() => showProgress(text()), LIVE_LINE_MS);
   return () => {
     clearInterval(timer);
-    draw("");
+    clearProgress();
   };
 }

@@ -1,15 +1,18 @@
 /** `synod certs`: two CAs, certificates for servers and users, a root password and a secret. A module of its own, as its library is large. */
+
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { isIP } from "node:net";
 import { domainToASCII } from "node:url";
 import { isWildcard, parseAddress } from "../../base/address.ts";
 import { SECRET_BYTES } from "../../grpc/tls/secret.ts";
-import { badArgument, EXIT } from "../../terminal/errors.ts";
+import { badArgument } from "../../terminal/errors.ts";
 import { type Flags, numberFlag, textFlag } from "../../terminal/flags.ts";
 import { readPath } from "../../terminal/input/path.ts";
+import { printText } from "../../terminal/output/print.ts";
 import { printable } from "../../terminal/output/text.ts";
 import { interruption } from "../../terminal/signals.ts";
+import type { Job } from "../frame/command.ts";
 import { DAY_MS, Folder } from "./folder.ts";
 import { CLIENT_CA, isForUp, PASSWORD_FILE, report, SECRET_FILE, SERVER_CA } from "./report.ts";
 
@@ -22,8 +25,7 @@ const USER_CHARACTERS_MAX = 64;
 const LOOPBACK = ["localhost", "127.0.0.1", "::1"];
 const SERVER_EXAMPLE = "--server db1.example.org,10.0.0.1";
 
-/** Resolves to the exit status. */
-export async function runCerts(flags: Flags): Promise<number> {
+export async function runCerts({ flags }: Job): Promise<void> {
   const days = numberFlag(flags, "days", 1) ?? DAYS_USUAL;
   if (days > DAYS_MAX) {
     throw badArgument(`--days is ${days}; expected at most ${DAYS_MAX}`, `--days ${DAYS_USUAL}`);
@@ -65,8 +67,7 @@ export async function runCerts(flags: Flags): Promise<number> {
   }
   interruption(); // a signal must not leave half of the files
   folder.save();
-  process.stdout.write(report(folder, isFirst));
-  return EXIT.ok;
+  await printText(report(folder, isFirst));
 }
 
 /** Inside an earlier run's folder, that folder: new CAs there would sign certificates that no server takes. */

@@ -20,5 +20,5 @@ export const certs: Command = {
     "--days <n>": "how long the certificates are valid (default 365)",
   },
   notes: CERTS_HELP,
-  run: async ({ flags }) => (await import("./certs.ts")).runCerts(flags),
+  run: async (job) => (await import("./certs.ts")).runCerts(job),
 };

@@ -15,14 +15,16 @@ import { DEFAULT_LIMITS, type SearchLimits } from "../../linearizability/search.
 import { drawTimeline } from "../../linearizability/timeline.ts";
 import { answerText, askedText, secondsText, valueText } from "../../linearizability/words.ts";
 import { badArgument, badInput, CliError, EXIT } from "../../terminal/errors.ts";
-import { type Flags, textFlag } from "../../terminal/flags.ts";
+import { textFlag } from "../../terminal/flags.ts";
 import { decodeLines } from "../../terminal/input/decode.ts";
 import { inputFailure } from "../../terminal/input/file.ts";
 import { piecesWithin } from "../../terminal/input/stream.ts";
+import { note, printText } from "../../terminal/output/print.ts";
 import { clearProgress, showProgress } from "../../terminal/output/progress.ts";
 import { renderTable } from "../../terminal/output/table.ts";
 import { harmless } from "../../terminal/output/text.ts";
 import { writeThrough } from "../../terminal/output/whole-file.ts";
+import type { Job } from "../frame/command.ts";
 
 /** The most operations of a contradiction that are listed. */
 const LISTED_MAX = 50;
@@ -35,7 +37,7 @@ const LINE_BYTES_MAX = 3 * LINE_CHARS_MAX;
 /**
  * Resolves to 0 if the history is linearizable, 1 if it is not, 7 if the search gave up. Throws `CliError` if the file is not a history.
  */
-export async function runCheckHistory(file: string, flags: Flags): Promise<number> {
+export async function runCheckHistory({ args: [file = ""], flags }: Job): Promise<number> {
   const name = file === STDIN ? "stdin" : file;
   const stepsMax = readSteps(textFlag(flags, "steps"));
   const history = await readHistory(file, name);
@@ -50,13 +52,13 @@ export async function runCheckHistory(file: string, flags: Flags): Promise<numbe
   clearProgress();
   switch (result.kind) {
     case "linearizable":
-      process.stdout.write(`${name}: linearizable: ${summary(operations)}\n`);
+      await printText(`${name}: linearizable: ${summary(operations)}\n`);
       return EXIT.ok;
     case "gave-up":
-      process.stdout.write(undecided(name, result.key, result.limit));
+      await printText(undecided(name, result.key, result.limit));
       return EXIT.undecided;
     case "not-linearizable":
-      report(name, history, { ...result, svg: textFlag(flags, "svg") ?? (file === STDIN ? undefined : `${file}.svg`) });
+      await report(name, history, { ...result, svg: textFlag(flags, "svg") ?? (file === STDIN ? undefined : `${file}.svg`) });
       return EXIT.error;
   }
 }
@@ -82,7 +84,7 @@ function undecided(name: string, key: string, limit: keyof SearchLimits): string
 
 type Found = { readonly key: string; readonly contradiction: readonly Operation[]; readonly svg: string | undefined };
 
-function report(name: string, { operations, originNs }: History, { key, contradiction, svg }: Found): void {
+async function report(name: string, { operations, originNs }: History, { key, contradiction, svg }: Found): Promise<void> {
   const ofKey = byKey(operations).get(key) ?? [];
   const explanation = explain(contradiction, ofKey);
   const rows = contradiction
@@ -99,16 +101,16 @@ function report(name: string, { operations, originNs }: History, { key, contradi
   const report =
     `${name}: not linearizable: key ${valueText(key)}, shown by ${contradiction.length} of ${operations.length} operations\n` +
     `${explanation}.\n\n${renderTable(["CLIENT", "ASKED", "ANSWERED", "OPERATION", "ANSWER"], rows)}${more}${origin}`;
-  process.stdout.write(harmless(report));
+  await printText(harmless(report));
   if (svg === undefined) {
     return;
   }
   try {
     writeThrough(svg, drawTimeline({ key, contradiction, history: ofKey, explanation }), 0o666);
-    process.stdout.write(`Timeline: ${svg}\n`);
+    await printText(`Timeline: ${svg}\n`);
   } catch (error) {
     // A failed drawing does not change the exit status, because scripts read the verdict from it.
-    process.stderr.write(`The timeline could not be written: ${messageOf(error)}\ntry: --svg with a file that can be written\n`);
+    note(`The timeline could not be written: ${messageOf(error)}\ntry: --svg with a file that can be written`);
   }
 }
 

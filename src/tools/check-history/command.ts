@@ -16,5 +16,5 @@ export const checkHistory: Command = {
     "--steps <n>": "search steps per key before giving up (default 20000000)",
   },
   notes: CHECK_HISTORY_HELP,
-  run: async ({ args: [file = ""], flags }) => (await import("./check-history.ts")).runCheckHistory(file, flags),
+  run: async (job) => (await import("./check-history.ts")).runCheckHistory(job),
 };

@@ -1,7 +1,7 @@
 /** The second store of a command that uses two. */
 import { splitAddress } from "../../base/address.ts";
 import { isHandshakeRefused } from "../../client/calls/call-error.ts";
-import { Caller } from "../../client/calls/caller.ts";
+import type { Caller } from "../../client/calls/caller.ts";
 import { StoreError } from "../../client/error.ts";
 import { explainRequest, hintsWith } from "../../connect/failures.ts";
 import { type ConnectionOptions, connectionOptions, flagLookup, type Lookup } from "../../connect/options.ts";
@@ -33,8 +33,7 @@ export async function destinationOptions(job: StoreJob): Promise<ConnectionOptio
 
 /** A caller with the `destinationOptions`. */
 export async function destinationOf(job: StoreJob): Promise<Caller> {
-  const options = await destinationOptions(job);
-  return new Caller(options.endpoints, options);
+  return job.dial(await destinationOptions(job));
 }
 
 /** If the destination has refused us, the remedy names its flags, and not those of the source. Any other error stays as it is. */

@@ -1,7 +1,7 @@
 /** The running cluster, as seen through the member that is moved. */
 
 import { lowestAddress } from "../../base/address.ts";
-import { Caller } from "../../client/calls/caller.ts";
+import type { Caller } from "../../client/calls/caller.ts";
 import { messageOf } from "../../client/checks.ts";
 import { StoreError } from "../../client/error.ts";
 import { Cluster, KV, Maintenance } from "../../client/wire/etcd.ts";
@@ -18,10 +18,10 @@ import type { Member } from "./member.ts";
 import type { Copy } from "./move.ts";
 import { inFolder, type Service } from "./service.ts";
 import { dialled } from "./stranger.ts";
-import type { Peer, Roster, Task } from "./task.ts";
+import type { Connection, Peer, Roster, Task } from "./task.ts";
 
 /** A running store, through this member. */
-export type Source = { readonly connection: ConnectionOptions; readonly caller: Caller; readonly roster: Roster };
+export type Source = { readonly connection: Connection; readonly caller: Caller; readonly roster: Roster };
 
 /** The time of one call, unless the operator sets it. It also covers a new cluster's start. */
 const COMMAND_TIMEOUT = "30s";
@@ -98,7 +98,7 @@ export async function checkOwnAddress(own: Peer | undefined, { config }: Member,
 /** A caller to another member, which a read has made catch up. Undefined if none of its addresses leads to it. */
 export async function reach({ connection, roster }: Source, peer: Peer): Promise<Caller | undefined> {
   for (const url of peer.clientUrls) {
-    const caller = new Caller([url], { ...connection, waitForStartMs: 0 });
+    const caller = connection.dial({ ...connection, endpoints: [url], waitForStartMs: 0 });
     const answer = await caller
       .read(KV.range, { key: Uint8Array.of(0), countOnly: true })
       .catch((error: unknown) => (error instanceof StoreError ? undefined : Promise.reject(error)));
@@ -120,7 +120,7 @@ export async function takenAddress({ old, service }: Member): Promise<string | u
 /** Throws if members of the old cluster still answer. They would serve stale reads beside the new cluster. */
 export async function checkNoneServes({ connection }: Task, { clusterId, peers }: Pick<Copy, "clusterId" | "peers">): Promise<void> {
   const isOld = async (urls: readonly string[], login: ConnectionOptions["login"]): Promise<boolean> => {
-    await using caller = new Caller(urls, { ...connection, login, timeoutMs: PROBE_MS, waitForStartMs: 0 });
+    await using caller = connection.dial({ ...connection, endpoints: urls, login, timeoutMs: PROBE_MS, waitForStartMs: 0 });
     return String((await caller.read(Maintenance.status, {})).header.clusterId) === clusterId;
   };
   // A login needs a quorum, which the last member lacks. So a server that asks for one counts, unless it then names another cluster.

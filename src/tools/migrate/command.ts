@@ -39,7 +39,7 @@ export const migrate: Command = {
   needs: "servers",
   needsUnix: true,
   notes: NOTES,
-  async run({ args: [word = "check"], afterDashes, flags }) {
+  async run({ args: [word = "check"], afterDashes, flags, ...job }) {
     const step = oneOf(word, "the step", STEPS);
     const parse = (words: readonly string[]) => {
       const { args, flags } = parseWords({ path: "synod server", flags: SETTING_FLAGS, takesOneDash: true }, words);
@@ -49,6 +49,6 @@ export const migrate: Command = {
     if (server.text !== undefined) {
       throw badArgument(`'${server.text}' is not a flag of etcd`, "only the flags after the two dashes, without the program's name");
     }
-    return await (await import("./steps.ts")).runStep(step, { flags, serverFlags: server.flags, parse });
+    return await (await import("./steps.ts")).runStep(step, { flags, serverFlags: server.flags, parse }, job);
   },
 };

@@ -1,6 +1,5 @@
 /** The steps that talk to a running store: `check` and `copy` to the old one, `verify` to the new one. */
 import { join } from "node:path";
-import { Caller } from "../../client/calls/caller.ts";
 import { hasCode } from "../../client/checks.ts";
 import { Maintenance } from "../../client/wire/etcd.ts";
 import { toCliError } from "../../connect/synod-failures.ts";
@@ -174,7 +173,7 @@ export async function verify(task: Task): Promise<readonly string[]> {
   const compareService = async (now: Member): Promise<void> =>
     checkDifferences({ ...task, member: now }, made, await probeServer(now.service, connection, true));
   await compareService(member);
-  await using caller = new Caller(connection.endpoints, connection);
+  const caller = connection.dial(connection);
   const status = await compareWith(
     { caller, flags: { ignoreLater: true } },
     await loadInventory(move.path("keys")),
@@ -210,7 +209,7 @@ async function openSource({ member, connection, from }: Task): Promise<Source> {
   if (from.name === "Synod") {
     await checkCanLeave(connection);
   }
-  const caller = new Caller(connection.endpoints, connection);
+  const caller = connection.dial(connection);
   return { connection, caller, roster: await readRoster(caller, member) };
 }
 

@@ -7,10 +7,8 @@ import { get } from "node:https";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { asksForTls, lowestAddress, splitAddress } from "../../base/address.ts";
-import { Caller } from "../../client/calls/caller.ts";
 import { hasCode, messageOf } from "../../client/checks.ts";
 import { KV } from "../../client/wire/etcd.ts";
-import type { ConnectionOptions } from "../../connect/options.ts";
 import { knock } from "../../mirror/ports.ts";
 import { readInput } from "../../terminal/input/file.ts";
 import { warn } from "../../terminal/output/print.ts";
@@ -18,6 +16,7 @@ import type { Difference } from "./differences.ts";
 import type { Program } from "./etcd-programs.ts";
 import { checkSpace, makeFolder, remove } from "./files.ts";
 import type { Member } from "./member.ts";
+import type { Connection } from "./task.ts";
 import { hasRestrictions, trialAuthority, tryCallers } from "./trial-callers.ts";
 import { TRIAL_LOG, type TrialSettings, trialSettings } from "./trial-settings.ts";
 
@@ -32,7 +31,7 @@ const WATCHDOG = 'exec 3<&0; (read -r _ <&3; kill -9 0) & exec "$@"';
 const NOT_INHERITED = /^(ETCD_(?!UNSUPPORTED_ARCH)|NOTIFY_SOCKET$)/;
 
 /** Without a program, no restriction of callers can be shown. */
-export async function tryEtcd(etcd: Program | undefined, member: Member, connection: ConnectionOptions): Promise<readonly Difference[]> {
+export async function tryEtcd(etcd: Program | undefined, member: Member, connection: Connection): Promise<readonly Difference[]> {
   if (etcd === undefined) {
     const text = "without an etcd program on the PATH, nothing shows that it obeys the lists of allowed or revoked certificates";
     return hasRestrictions(member.service) ? [{ name: "etcd-access", text }] : [];
@@ -58,12 +57,7 @@ function conflictOf({ given }: Member): string | undefined {
 }
 
 /** Why etcd does not serve, or else the restrictions that it does not keep. */
-async function outcomeOf(
-  etcd: Program,
-  member: Member,
-  connection: ConnectionOptions,
-  folder: string,
-): Promise<string | readonly string[]> {
+async function outcomeOf(etcd: Program, member: Member, connection: Connection, folder: string): Promise<string | readonly string[]> {
   const { start, service, config } = member;
   // etcd reads the list only when a peer calls. Before 3.6 it took every form that Synod takes.
   const callsPeerPort = service.peerCrl !== undefined && etcd.minor >= 6;
@@ -92,7 +86,7 @@ async function outcomeOf(
         (callsPeerPort ? await callAsPeer(settings, member) : undefined));
     await Promise.race([exited, pause(LAST_WORDS_MS)]);
     if (failure === undefined && !hasExited()) {
-      return (await tryCallers(member, settings, { authority, timeoutMs })).map(settings.restored);
+      return (await tryCallers(member, settings, { authority, timeoutMs, dial: connection.dial })).map(settings.restored);
     }
     const words = complaintIn(readFileSync(join(folder, TRIAL_LOG), "utf8"));
     return settings.restored(
@@ -105,11 +99,7 @@ async function outcomeOf(
 }
 
 /** The trial has no users, so the call needs no login. */
-async function callAsOperator(
-  url: string,
-  { config, service }: Member,
-  { tls, timeoutMs }: ConnectionOptions,
-): Promise<string | undefined> {
+async function callAsOperator(url: string, { config, service }: Member, { dial, tls, timeoutMs }: Connection): Promise<string | undefined> {
   // The URL has the name as it was written: the address has 127.0.0.1 for localhost.
   const advertised = config.clientUrls.find((one) => lowestAddress([one]) === config.clientAddress) ?? config.clientAddress;
   const serverName = splitAddress(advertised.replace(/^\w+:\/\//, "")).host;
@@ -120,7 +110,8 @@ async function callAsOperator(
   if (tls === undefined && asksForTls(url)) {
     warn("without --cacert, --cert and --key, the trial of etcd cannot show that clients connect by TLS");
   }
-  await using caller = new Caller([url], {
+  await using caller = dial({
+    endpoints: [url],
     tls: asksForTls(url) ? verified : undefined,
     timeoutMs,
     dialTimeoutMs: timeoutMs,

@@ -9,10 +9,11 @@
 import { rmdirSync } from "node:fs";
 import { NodeFileSystem } from "../../main/adapters/node-file-system.ts";
 import { asTyped, shellWord } from "../../terminal/as-typed.ts";
-import { badArgument, EXIT, refusal } from "../../terminal/errors.ts";
+import { badArgument, refusal } from "../../terminal/errors.ts";
 import { type Flags, isSet, oneOf, textFlag } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output/print.ts";
 import { clearProgress } from "../../terminal/output/progress.ts";
+import type { Dialer } from "../frame/command.ts";
 import { connectionTo, withServiceSecret } from "./cluster.ts";
 import { check, copy, verify } from "./copying.ts";
 import { acceptedIn } from "./differences.ts";
@@ -27,8 +28,11 @@ import { SYNOD } from "./synod.ts";
 const STEPS = { check, copy, switch: switchOver, verify, undo };
 const LOSSES: readonly string[] = ["lost-quorum", "later-writes"];
 
-/** Resolves to the exit status. */
-export async function runStep(step: keyof typeof STEPS, request: Pick<Request, "flags" | "serverFlags" | "parse">): Promise<number> {
+export async function runStep(
+  step: keyof typeof STEPS,
+  request: Pick<Request, "flags" | "serverFlags" | "parse">,
+  { dial, dialAdmin }: Dialer,
+): Promise<void> {
   const { flags } = request;
   const isBack = oneOf(textFlag(flags, "to") ?? "synod", "--to", ["synod", "etcd"]) === "etcd";
   if (!isBack && flags["from"] !== undefined) {
@@ -47,7 +51,7 @@ export async function runStep(step: keyof typeof STEPS, request: Pick<Request, "
   folders.checkMovable();
   const ofOperator = await connectionTo(member, step === "verify" ? member.service : member.old);
   becomeServiceUser(member);
-  const connection = withServiceSecret(ofOperator, member);
+  const connection = { ...withServiceSecret(ofOperator, member), dial, dialAdmin };
   const lock = await new NodeFileSystem().lock(makeFolder(folders.moves));
   try {
     const move = Move.latest(folders);
@@ -65,7 +69,6 @@ export async function runStep(step: keyof typeof STEPS, request: Pick<Request, "
       move.settle();
     }
     await print(await STEPS[step]({ member, connection, from, to, move, isDry, accepted, commandFor, readAgain }).finally(clearProgress));
-    return EXIT.ok;
   } finally {
     await lock.release();
     if (namesIn(folders.moves).length === 0) {

@@ -6,13 +6,12 @@ import { request } from "node:http";
 import { type RequestOptions, request as requestByTls } from "node:https";
 import { text } from "node:stream/consumers";
 import { socketPathOf, splitAddress, urlOf } from "../../base/address.ts";
-import { Caller } from "../../client/calls/caller.ts";
 import { messageOf } from "../../client/checks.ts";
 import { KV } from "../../client/wire/etcd.ts";
-import type { ConnectionOptions } from "../../connect/options.ts";
 import { knock } from "../../mirror/ports.ts";
 import type { Difference } from "./differences.ts";
 import type { Demand, Service } from "./service.ts";
+import type { Connection } from "./task.ts";
 
 /** Each demand admits fewer callers than the one before it. */
 const DEMANDS: readonly Demand[] = ["plain text", "TLS", "a client certificate"];
@@ -22,7 +21,7 @@ const KEY = "synod migrate";
 const OF_STORE = "etcdserver:";
 
 type Protocol = "gRPC" | "JSON";
-export type Target = {
+export type Target = Pick<Connection, "dial"> & {
   readonly address: string;
   readonly timeoutMs: number;
   readonly host: string | undefined;
@@ -33,8 +32,12 @@ export type Target = {
 type Access = { readonly demand: Demand; readonly open: readonly Protocol[] };
 
 /** With `onlyWider`, only what admits more than the settings say is a finding: the server may still be starting. */
-export async function probeServer(service: Service, connection: ConnectionOptions, onlyWider = false): Promise<readonly Difference[]> {
-  const common = { timeoutMs: connection.timeoutMs ?? PROBE_MS, host: service.hasStrictHosts ? service.hosts[0] : undefined };
+export async function probeServer(service: Service, connection: Connection, onlyWider = false): Promise<readonly Difference[]> {
+  const common = {
+    dial: connection.dial,
+    timeoutMs: connection.timeoutMs ?? PROBE_MS,
+    host: service.hasStrictHosts ? service.hosts[0] : undefined,
+  };
   // Behind published ports, the addresses that a server listens on cannot be reached.
   const isDirect = connection.endpoints.some((endpoint) => bare(endpoint) === bare(service.endpoint));
   const probes = [...service.clientListen, ...service.metricsListen].map(async (listener): Promise<readonly Difference[]> => {
@@ -118,9 +121,9 @@ export function takesHttp({ address, timeoutMs, host, shown }: Target, isTls: bo
   }).catch(() => false);
 }
 
-export async function takesGrpc({ address, timeoutMs, shown }: Target, isTls: boolean): Promise<boolean> {
+export async function takesGrpc({ dial, address, timeoutMs, shown }: Target, isTls: boolean): Promise<boolean> {
   const tls = isTls ? { cert: shown?.cert, key: shown?.key, insecureSkipVerify: true } : undefined;
-  await using caller = new Caller([urlOf(address, isTls)], { tls, timeoutMs, failsFast: true, waitForStartMs: 0 });
+  await using caller = dial({ endpoints: [urlOf(address, isTls)], tls, timeoutMs, failsFast: true, waitForStartMs: 0 });
   return await caller.read(KV.range, { key: Buffer.from(KEY), serializable: true }).then(
     () => true,
     (error: unknown) => messageOf(error).includes(OF_STORE),

@@ -2,8 +2,6 @@
 import { existsSync, realpathSync } from "node:fs";
 import { formatBytes } from "../../base/quantities.ts";
 import { canShrink, type QuorumSettings } from "../../base/shrinking.ts";
-import { AdminClient } from "../../connect/admin-client.ts";
-import type { ConnectionOptions } from "../../connect/options.ts";
 import type { KvStore } from "../../core/kv/kv-store.ts";
 import { differenceOf, summaryOfStore } from "../../core/offline/state-summary.ts";
 import { lastStateOf, stampOf } from "../../core/offline/stopped-state.ts";
@@ -19,7 +17,7 @@ import { progressLine } from "../../terminal/output/progress.ts";
 import type { Difference } from "./differences.ts";
 import type { Member } from "./member.ts";
 import { checkNamedFiles, checkPeerCertificate, checkSecret } from "./start-checks.ts";
-import type { Store } from "./task.ts";
+import type { Connection, Store } from "./task.ts";
 
 /** For reading a directory whose lock the step holds already. */
 class LockedFileSystem extends NodeFileSystem {
@@ -109,9 +107,9 @@ function historyLoss(store: KvStore, { config, service }: Member): readonly Diff
 }
 
 /** Throws unless the running cluster needs a majority of its members for each write. */
-export async function checkCanLeave(connection: ConnectionOptions): Promise<void> {
-  const admin = new AdminClient(connection);
-  const status = await admin.status().finally(() => admin.close());
+export async function checkCanLeave(connection: Connection): Promise<void> {
+  using admin = await connection.dialAdmin(connection);
+  const status = await admin.status();
   checkMajority(status, status.members.filter(({ kind }) => kind !== "other").length);
   const waiting = status.members.find(({ kind, electable }) => kind === "observer" && electable);
   if (waiting !== undefined) {

@@ -2,10 +2,14 @@
 
 import type { ConnectionOptions } from "../../connect/options.ts";
 import type { Summary } from "../../core/offline/state-summary.ts";
+import type { Dialer } from "../frame/command.ts";
 import type { Difference } from "./differences.ts";
 import type { Member } from "./member.ts";
 import type { Copy, Move } from "./move.ts";
 import type { StoreName } from "./service.ts";
+
+/** How the operator reaches a server. */
+export type Connection = ConnectionOptions & Dialer;
 
 /** A member of the old cluster. `address` is the one for peers. */
 export type Peer = { readonly id: bigint; readonly name: string; readonly address: string; readonly clientUrls: readonly string[] };
@@ -41,7 +45,7 @@ export type Store = {
   /** As the old store: checks that the files are those of the running member. */
   checkFiles(member: Member, roster: Roster): Promise<void>;
   /** As the new store: checks that a server would start, and serve the operator. */
-  checkStart(member: Member, roster: Roster, connection: ConnectionOptions): Promise<StartCheck>;
+  checkStart(member: Member, roster: Roster, connection: Connection): Promise<StartCheck>;
   /** Makes the folder `member` in `directory`. */
   build(member: Member, roster: Roster, snapshot: Snapshot, directory: string): Promise<Built>;
   /** Takes the lock that a server would take. Undefined if a server has it. */
@@ -56,7 +60,7 @@ export type Store = {
 /** A step gives the lines to print, the last of which names the next step. */
 export type Task = {
   readonly member: Member;
-  readonly connection: ConnectionOptions;
+  readonly connection: Connection;
   readonly from: Store;
   readonly to: Store;
   /** The latest move of this member, which may be one in the other direction. */

@@ -19,7 +19,7 @@ const UNLISTED = "unlisted.invalid";
 type Shown = NonNullable<Target["shown"]>;
 type Traits = Partial<Extract<Subject, { readonly kind: "user" }>>;
 type Port = { readonly who: "client" | "peer"; readonly urls: readonly string[]; readonly files: CertificateFiles };
-type Trial = { readonly authority: Authority; readonly timeoutMs: number };
+type Trial = Pick<Target, "dial" | "timeoutMs"> & { readonly authority: Authority };
 
 export async function trialAuthority(): Promise<Authority> {
   const { privateKey: key } = generateKeyPairSync("ec", { namedCurve: "P-256" });
@@ -102,6 +102,6 @@ async function issue({ names, hosts }: Pick<CertificateFiles, "names" | "hosts">
   return { cert, key: String(privateKey.export({ type: "pkcs8", format: "pem" })) };
 }
 
-function targetOf(url: string, shown: Shown, { timeoutMs }: Trial): Target {
-  return { address: `127.0.0.1:${/:(\d+)/.exec(url)?.[1]}`, timeoutMs, host: undefined, shown };
+function targetOf(url: string, shown: Shown, { dial, timeoutMs }: Trial): Target {
+  return { dial, address: `127.0.0.1:${/:(\d+)/.exec(url)?.[1]}`, timeoutMs, host: undefined, shown };
 }

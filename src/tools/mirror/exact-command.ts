@@ -1,6 +1,6 @@
 /** `make-mirror --exact`: its flags, signals and metrics. */
 import { asksForTls, splitAddresses } from "../../base/address.ts";
-import { Caller } from "../../client/calls/caller.ts";
+import type { Caller } from "../../client/calls/caller.ts";
 import { keepAlive } from "../../client/waiting.ts";
 import { flagsAgain } from "../../connect/flags-again.ts";
 import { type ConnectionOptions, flagLookup, type Lookup, settingLookup } from "../../connect/options.ts";
@@ -28,8 +28,8 @@ export async function runExactMirror(job: StoreJob): Promise<void> {
   const pace = wait === undefined ? PACE : { ...PACE, restartMs: parseTimeout(wait, "--restart-wait", 15_000) };
   const destination = await destinationOptions(job);
   // The mirror waits by itself.
-  await using target = new Caller(destination.endpoints, { ...destination, waitForStartMs: 0 });
-  await using successor = successorOf(job, destination);
+  const target = job.dial({ ...destination, waitForStartMs: 0 });
+  const successor = successorOf(job, destination);
   const ports = realPorts(job.caller, target, successor);
   const status = newMirrorStatus();
   const address = textFlag(job.flags, "metrics");
@@ -46,8 +46,8 @@ export async function runExactMirror(job: StoreJob): Promise<void> {
 }
 
 /** The target has the source's users, so the source's login does, and the target's never goes to an old address. It is not sent without TLS. */
-function successorOf({ connection: { endpoints, login } }: StoreJob, { tls, files }: ConnectionOptions): Caller {
-  return new Caller(endpoints, tls === undefined ? {} : { tls, files, login });
+function successorOf({ connection: { endpoints, login }, dial }: StoreJob, { tls, files }: ConnectionOptions): Caller {
+  return dial({ endpoints, ...(tls && { tls, files, login }) });
 }
 
 /** Completes the commands in a hint. The target's addresses are those that are dialled: they may have got their port from the source. */

@@ -75,7 +75,7 @@ export const makeMirror: Command = {
     if (isSet(flags, "dryRun")) {
       return await showDryRun(asChanges(readPages(caller, span, {}), copier));
     }
-    await using destination = await destinationOf(job);
+    const destination = await destinationOf(job);
     const probe: Pick<Caller, "write"> = { write: (method, request) => destination.write(method, request).catch(explain) };
     if (newPrefix.startsWith(prefix) && (await isSameCluster(caller, probe))) {
       throw badArgument(

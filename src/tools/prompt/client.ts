@@ -2,8 +2,8 @@
 
 import { clientOptions } from "../../connect/client-options.ts";
 import { badArgument, EXIT } from "../../terminal/errors.ts";
-import type { Flags } from "../../terminal/flags.ts";
 import { readLine } from "../../terminal/stdin.ts";
+import type { Job } from "../frame/command.ts";
 import { Interpreter } from "./interpreter.ts";
 import { runPiped } from "./piped.ts";
 import { Prompt } from "./prompt.ts";
@@ -11,7 +11,7 @@ import { keepMembersKnown, openStore } from "./store.ts";
 import { runTour } from "./tour.ts";
 
 /** `synod client true` is understood too: a tour at the usual address. */
-export async function runClient(address: string | undefined, tour: string | undefined, flags: Flags): Promise<number> {
+export async function runClient({ args: [address, tour], flags }: Job): Promise<number> {
   const isTourOnly = tour === undefined && (address === "true" || address === "false");
   const wantsTour = readTour(isTourOnly ? address : tour);
   const options = await clientOptions(flags, isTourOnly ? undefined : address);
@@ -30,8 +30,7 @@ export async function runClient(address: string | undefined, tour: string | unde
     return exitCode;
   }
   if (process.stdin.isTTY !== true) {
-    const streams = { nextLine: readLine, output: process.stdout, errors: process.stderr };
-    const piped = await runPiped(interpreter, streams, interrupted.signal);
+    const piped = await runPiped(interpreter, { nextLine: readLine }, interrupted.signal);
     const ofWatch = piped.isExit ? undefined : await interpreter.watch?.ended;
     return [exitCode, piped.exitCode, ofWatch].find((status) => status !== EXIT.ok) ?? EXIT.ok;
   }

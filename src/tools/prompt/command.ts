@@ -9,5 +9,5 @@ export const client: Command = {
     "[tour]": "pass 'true' to begin with a tour of the commands, which stores sample data",
   },
   needs: "servers",
-  run: async ({ args: [address, tour], flags }) => (await import("./client.ts")).runClient(address, tour, flags),
+  run: async (job) => (await import("./client.ts")).runClient(job),
 };

@@ -8,8 +8,8 @@ import type { Interpreter } from "./interpreter.ts";
 export type PipedStreams = {
   /** Gives undefined at the end of the input. */
   readonly nextLine: () => Promise<string | undefined>;
-  readonly output: Writable & { readonly isTTY?: boolean };
-  readonly errors: Writable;
+  readonly output?: Writable & { readonly isTTY?: boolean };
+  readonly errors?: Writable;
 };
 
 /** `exitCode` is 0, or the exit status of the first line that failed. `isExit` tells EXIT from the end of the input. */
@@ -17,7 +17,7 @@ export type PipedResult = { readonly exitCode: number; readonly isExit: boolean 
 
 /** Runs every line in order, even after a failure. */
 export async function runPiped(interpreter: Interpreter, streams: PipedStreams, signal: AbortSignal): Promise<PipedResult> {
-  const { nextLine, output, errors } = streams;
+  const { nextLine, output = process.stdout, errors = process.stderr } = streams;
   const print = (line: Line): void => void output.write(Buffer.concat([bytesFor(output, line), Buffer.from("\n")]));
   interpreter.announce = (painted) => print({ painted });
   interpreter.remark = (line) => void errors.write(`${line}\n`);

@@ -72,7 +72,7 @@ export const config: Group = {
       flags: SETTING_FLAGS,
       takesOneDash: true,
       formats: ["table", "json", "text"],
-      run: async ({ args: [text], flags }) => (await import("./config-show.ts")).runConfigShow(text, flags),
+      run: async (job) => (await import("./config-show.ts")).runConfigShow(job),
     },
   ],
 };

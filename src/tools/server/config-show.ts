@@ -9,9 +9,10 @@ import { loadSources, type Sources } from "../../main/settings/sources/read-sour
 import { quoteText } from "../../main/settings/sources/text-format.ts";
 import { readVersion } from "../../package/root.ts";
 import { badArgument, EXIT } from "../../terminal/errors.ts";
-import { type Flags, textFlag } from "../../terminal/flags.ts";
-import { bytesFor, warn } from "../../terminal/output/print.ts";
+import { textFlag } from "../../terminal/flags.ts";
+import { printText, warn } from "../../terminal/output/print.ts";
 import { renderTable } from "../../terminal/output/table.ts";
+import type { Job } from "../frame/command.ts";
 
 /** A server needs one of these settings. */
 const MEMBER_LISTS = ["replica", "join"];
@@ -19,14 +20,14 @@ const MEMBER_LISTS = ["replica", "join"];
 const ADAPTING = ["max_memory_bytes", "quota_bytes", "history_max_age_ms", "history_max_bytes", "snapshot_every_bytes"];
 
 /** Prints the settings. If a server could not start with them, it says why and the status is 128. */
-export async function runConfigShow(text: string | undefined, flags: Flags): Promise<number> {
+export async function runConfigShow({ args: [text], flags }: Job): Promise<number> {
   const sources = await loadSources(text, flags);
   // Discovery finds the list only at the start. A saved text that listed this server alone would found a cluster of one.
   const shown = showSettings({ ...sources, workingDir: process.cwd() })
     .map(withoutPasswords)
     .map((one) => (sources.discovery.replacesList && one.setting.name === "replica" ? { ...one, value: undefined } : one));
   const format = textFlag(flags, "writeOut");
-  process.stdout.write(bytesFor(process.stdout, renderShown(shown, format)));
+  await printText(renderShown(shown, format));
   const resolved = resolve(sources);
   if (format === "table") {
     for (const warning of [...sources.notes, ...resolved.config.warnings]) {

@@ -16,6 +16,7 @@ import { loadSources } from "../../main/settings/sources/read-sources.ts";
 import { readVersion } from "../../package/root.ts";
 import { CliError } from "../../terminal/errors.ts";
 import { type Flags, isSet } from "../../terminal/flags.ts";
+import { printText } from "../../terminal/output/print.ts";
 import { HAS_TERMINAL, statusOf } from "../../terminal/signals.ts";
 import { storageError } from "../frame/storage-error.ts";
 
@@ -23,7 +24,7 @@ import { storageError } from "../frame/storage-error.ts";
 export async function runServerCommand(text: string | undefined, flags: Flags): Promise<number> {
   if (isSet(flags, "version")) {
     const { ETCD_VERSION } = await import("../../api/etcd/maintenance/maintenance-service.ts");
-    process.stdout.write(`etcd Version: ${ETCD_VERSION}\nSynod Version: ${readVersion()}\n`); // scripts parse the first line
+    await printText(`etcd Version: ${ETCD_VERSION}\nSynod Version: ${readVersion()}\n`); // scripts parse the first line
     return 0;
   }
   const sources = { ...(await loadSources(text, flags)), version: readVersion(), workingDir: process.cwd() };

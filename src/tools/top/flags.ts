@@ -3,6 +3,7 @@
 import { DEPTH_MAX } from "../../base/folders.ts";
 import { badArgument } from "../../terminal/errors.ts";
 import { type Flags, numberFlag, textFlag } from "../../terminal/flags.ts";
+import { isTerminal } from "../../terminal/output/screen.ts";
 
 const DEPTH = 2;
 
@@ -16,5 +17,5 @@ export function depthOf(flags: Flags, min: number): number {
 
 export function wantsJson(flags: Flags): boolean {
   const format = textFlag(flags, "writeOut");
-  return format === "json" || (format !== "table" && process.stdout.isTTY !== true);
+  return format === "json" || (format !== "table" && !isTerminal());
 }

@@ -1,4 +1,5 @@
 /** `synod top`: picks the best source that the store and the user's rights allow, and shows its samples. */
+
 import { setTimeout as pause } from "node:timers/promises";
 import { ORDERS } from "../../api/operator/traffic.ts";
 import type { Caller } from "../../client/calls/caller.ts";
@@ -7,6 +8,7 @@ import { NEVER, within } from "../../client/waiting.ts";
 import { badArgument, CliError, EXIT } from "../../terminal/errors.ts";
 import { type Flags, numberFlag, oneOf, parseTimeout, textFlag, variable } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output/print.ts";
+import { isTerminal } from "../../terminal/output/screen.ts";
 import { interruption } from "../../terminal/signals.ts";
 import type { StoreJob } from "../frame/command.ts";
 import { Counters, TRAFFIC } from "./counters.ts";
@@ -94,10 +96,10 @@ async function showSamples(source: Source, options: Options & { readonly isJson:
   const { by, order, intervalMs, count = Number.POSITIVE_INFINITY, isJson } = options;
   const { signal } = stop;
   const view = { by, order, kind: source.kind, notes: source.notes };
-  const isLive = process.stdout.isTTY === true && variable(process.env, "TERM") !== "dumb" && !isJson && options.count === undefined;
+  const isLive = isTerminal() && variable(process.env, "TERM") !== "dumb" && !isJson && options.count === undefined;
   using screen = isLive ? new Screen(() => stop.abort()) : undefined;
   await screen?.show(async () => ["Taking the first sample."]);
-  const size = { columns: process.stdout.isTTY ? terminalSize().columns : Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY };
+  const size = { columns: isTerminal() ? terminalSize().columns : Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY };
   let isComplete = true;
   for (let taken = 0; taken < count; taken++) {
     await pause(isLive && taken === 0 ? Math.min(intervalMs, FIRST_SAMPLE_MS) : intervalMs, undefined, { signal });

@@ -4,7 +4,7 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { Caller } from "../../client/calls/caller.ts";
+import type { Caller } from "../../client/calls/caller.ts";
 import type { AdminOptions } from "../../connect/admin-client.ts";
 import { DEFAULT_DATA_DIR } from "../../connect/local-cluster.ts";
 import { Authentication } from "../../connect/wire.ts";
@@ -18,7 +18,7 @@ import { loadSources } from "../../main/settings/sources/read-sources.ts";
 import { readVersion } from "../../package/root.ts";
 import { asTyped, shellWord } from "../../terminal/as-typed.ts";
 import { readKeyText } from "../../terminal/input/file.ts";
-import { warn } from "../../terminal/output/print.ts";
+import { printText, warn } from "../../terminal/output/print.ts";
 import { storageError } from "../frame/storage-error.ts";
 import type { UpPlan } from "./plan.ts";
 import { lackingIn, namesOf, type Protection, protectionOf } from "./protection.ts";
@@ -45,7 +45,7 @@ export async function prepareAccess({ servers }: UpPlan, saved: Protection | und
   if (names !== "" && forgets) {
     warn(`the cluster now runs without these settings of its last start: ${names}`);
   } else if (names !== "") {
-    process.stdout.write(asTyped(`Kept from the last start: ${names}. To drop them: synod up --forget\n`));
+    await printText(asTyped(`Kept from the last start: ${names}. To drop them: synod up --forget\n`));
     Object.assign(process.env, lacking);
   }
   const resolved = resolveServerConfig(await load());
@@ -63,8 +63,7 @@ export function secretOptions({ secret, secretFile }: Access): Pick<AdminOptions
 }
 
 /** Whether users are on. In doubt they are not: the answer only completes a hint. */
-export async function hasUsers(options: AdminOptions): Promise<boolean> {
-  await using caller = new Caller(options.endpoints, options);
+export async function hasUsers(caller: Caller): Promise<boolean> {
   return (await caller.read(Authentication.status, {}).catch(() => undefined))?.enabled === true;
 }
 

@@ -18,7 +18,7 @@ export const up: Command = {
     "--paxos-port <port>": "first port for traffic between servers (default 9000)",
     "--forget": "do not keep the last start's settings for TLS, logins and the audit log",
   },
-  run: async ({ args: [count], flags }) => (await import("./up.ts")).runUp(count, flags),
+  run: async (job) => (await import("./up.ts")).runUp(job),
 };
 
 export const down: Command = {
@@ -26,5 +26,5 @@ export const down: Command = {
   needsUnix: true,
   summary: "stop the cluster that synod up started",
   flags: { "--data-dir <dir>": `the data directory of synod up (default ${DEFAULT_DATA_DIR})`, "--wipe": "also remove its data and logs" },
-  run: async ({ flags }) => (await import("./down.ts")).runDown(flags),
+  run: async (job) => (await import("./down.ts")).runDown(job),
 };

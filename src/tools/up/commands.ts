@@ -9,7 +9,7 @@ import type { AdminClient } from "../../connect/admin-client.ts";
 import { isServerAway } from "../../connect/refusals.ts";
 import { type CliError, refusal } from "../../terminal/errors.ts";
 import type { Painted } from "../../terminal/output/print.ts";
-import { painter } from "../../terminal/output/table.ts";
+import { stdoutPainter, terminalColumns } from "../../terminal/output/screen.ts";
 import type { ReplCommand } from "../prompt/interpreter.ts";
 import { renderStatus } from "../status/view.ts";
 import { type Cluster, describeFailedStart, describeServerEnding } from "./cluster.ts";
@@ -97,6 +97,6 @@ function rowsOf({ plan }: Cluster, client: Asker): Promise<readonly ServerRow[]>
 
 async function statusText(cluster: Cluster, client: AdminClient): Promise<Painted> {
   const rows = await rowsOf(cluster, probing(client));
-  const view = { format: "table", columns: process.stdout.columns, paint: painter(process.stdout, process.env) } as const;
+  const view = { format: "table", columns: terminalColumns(), paint: stdoutPainter() } as const;
   return { painted: `${renderStatus(rows, judge(rows), view)}${describeNumbers(cluster.plan, rows)}`.trimEnd() };
 }

@@ -1,6 +1,7 @@
 /**
  * `synod down`: stops the servers that `synod up` started, and removes their data on request. It must never end a process that is not ours.
  */
+
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -13,8 +14,10 @@ import { MEMBER } from "../../main/directory/data-directory.ts";
 import { hasData } from "../../main/settings/has-data.ts";
 import { asTyped } from "../../terminal/as-typed.ts";
 import { CliError, EXIT, refusal } from "../../terminal/errors.ts";
-import { type Flags, isSet } from "../../terminal/flags.ts";
+import { isSet } from "../../terminal/flags.ts";
+import { printText } from "../../terminal/output/print.ts";
 import { isRunning, type ProcessRecord } from "../../terminal/process-record.ts";
+import type { Job } from "../frame/command.ts";
 import { STOP_MS_MAX } from "./cluster.ts";
 import { upDataDir } from "./plan.ts";
 import { readClusterFile, unlockUp, wipe } from "./state.ts";
@@ -23,8 +26,8 @@ import { readClusterFile, unlockUp, wipe } from "./state.ts";
 const UP_MS_MAX = STOP_MS_MAX + 5000;
 const POLL_MS = 50;
 
-/** Resolves to the exit status, which is 0 even if nothing was running. */
-export async function runDown(flags: Flags): Promise<number> {
+/** Succeeds even if nothing was running. */
+export async function runDown({ flags }: Job): Promise<void> {
   const { dataDir, shown } = upDataDir(flags);
   const cluster = readClusterFile(dataDir);
   const { up, servers } = stillRunning(readUpFile(dataDir));
@@ -35,7 +38,7 @@ export async function runDown(flags: Flags): Promise<number> {
   if (isSet(flags, "wipe")) {
     await refuseUsed(dataDir, cluster?.servers ?? 0);
   }
-  process.stdout.write(
+  await printText(
     servers.length === 0 ? `No server is running in ${shown}.\n` : `Stopped ${counted(servers.length, "server")} in ${shown}.\n`,
   );
   if (cluster === undefined) {
@@ -44,16 +47,15 @@ export async function runDown(flags: Flags): Promise<number> {
       const hint = own === "" ? "--data-dir with the directory of the cluster" : `deleting ${own} by hand, once those servers are stopped`;
       throw refusal(`${shown} has no data of such a cluster; nothing was deleted`, hint);
     }
-    return EXIT.ok;
+    return;
   }
   unlockUp(dataDir);
   if (isSet(flags, "wipe")) {
     const removed = wipe(dataDir, cluster);
-    process.stdout.write(`Deleted ${removed.length === 0 ? shown : removed.join(", ")}.\n`);
+    await printText(`Deleted ${removed.length === 0 ? shown : removed.join(", ")}.\n`);
     const kept = otherStores(dataDir, shown);
-    process.stdout.write(kept && asTyped(`Kept, because synod up did not make them: ${kept}.\n`));
+    await printText(kept && asTyped(`Kept, because synod up did not make them: ${kept}.\n`));
   }
-  return EXIT.ok;
 }
 
 /** A server that was started by hand is not in up.json, but holds the lock of its directory. */

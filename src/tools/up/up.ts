@@ -5,16 +5,19 @@
 
 import { judge } from "../../api/operator/health.ts";
 import { counted } from "../../base/quantities.ts";
-import { AdminClient, type AdminOptions } from "../../connect/admin-client.ts";
+import type { AdminOptions } from "../../connect/admin-client.ts";
 import { dataDirFlag } from "../../connect/local-cluster.ts";
 import { browserNeeds, webAddress } from "../../main/web-address.ts";
 import { asTyped } from "../../terminal/as-typed.ts";
 import { CliError, EXIT, refusal, renderError } from "../../terminal/errors.ts";
-import { type Flags, isSet } from "../../terminal/flags.ts";
+import { isSet } from "../../terminal/flags.ts";
+import { note, print, printText } from "../../terminal/output/print.ts";
+import { onStdoutFailure } from "../../terminal/output/stdout.ts";
 import { renderTable } from "../../terminal/output/table.ts";
 import { harmless } from "../../terminal/output/text.ts";
 import { HAS_TERMINAL } from "../../terminal/signals.ts";
 import { readLine } from "../../terminal/stdin.ts";
+import type { Job } from "../frame/command.ts";
 import { Interpreter } from "../prompt/interpreter.ts";
 import { runPiped } from "../prompt/piped.ts";
 import { Prompt } from "../prompt/prompt.ts";
@@ -39,20 +42,21 @@ const STATUS_MS = 1000;
 /** Where news of the servers go. A prompt takes both over, so that they do not break the line that is being typed. */
 type Reports = Record<"announce" | "warn", (text: string) => void>;
 const PLAIN_REPORTS: Readonly<Reports> = {
-  announce: (text) => void process.stdout.write(`${text}\n`),
-  warn: (text) => void process.stderr.write(`${text}\n`),
+  announce: (text) => void print([text]),
+  warn: note,
 };
 
 /** Requests to stop: the first is graceful, the second immediate. */
 type Stops = { readonly asked: AbortController; readonly hurry: AbortController; isTerminalGone: boolean };
 
 /** Runs until the user leaves or a signal comes. Resolves to the exit status. */
-export async function runUp(count: string | undefined, flags: Flags): Promise<number> {
+export async function runUp(job: Job): Promise<number> {
+  const { args, flags } = job;
   const { dataDir, shown } = upDataDir(flags);
   refuseIfRunning(dataDir, shown);
   refuseForeign(dataDir, shown);
   const saved = readClusterFile(dataDir);
-  const plan = planUp(count, flags, saved);
+  const plan = planUp(args[0], flags, saved);
   const access = await prepareAccess(plan, saved?.protection, isSet(flags, "forget"));
   await checkPortsFree(plan);
   writeClusterFile(dataDir, { ...clusterFileOf(plan), protection: access.protection });
@@ -71,7 +75,7 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
   });
   const options = { endpoints: plan.servers.map((server) => server.clientAddress), ...secretOptions(access) };
   const url = `${access.plainText ? "http" : "https"}://${options.endpoints[0]}`;
-  const trial = new Trial(cluster, options, url);
+  const trial = new Trial(cluster, { admin: await job.dialAdmin(options), caller: job.dial(options) }, url);
   cluster.answer = trial.answer;
   cluster.onWarning = warningsOnce((text) => reports.warn(asTyped(harmless(text))));
   const trace = new Trace(plan);
@@ -79,12 +83,12 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
   let endedAlone = false;
   let exitCode: number = EXIT.ok;
   try {
-    process.stdout.write(`${intro(plan, isResumed)}\n${keptText(plan, flags)}`);
+    await printText(`${intro(plan, isResumed)}\n${keptText(plan, flags)}`);
     cluster.startAll(access.plainText ? "" : "https://");
-    await reportAgreement(cluster, { ...options, access, trace }, AbortSignal.any([stops.asked.signal, ended.signal]));
+    await reportAgreement(cluster, { job, options, access, trace }, AbortSignal.any([stops.asked.signal, ended.signal]));
     if (!stops.asked.signal.aborted && !ended.signal.aborted) {
       trace.follow((text) => reports.announce(harmless(text)));
-      exitCode = await serve(cluster, options, { access, trial, stops, ended: ended.signal, reports });
+      exitCode = await serve(cluster, options, { job, access, trial, stops, ended: ended.signal, reports });
     }
     endedAlone = ended.signal.aborted && !stops.asked.signal.aborted;
   } finally {
@@ -102,6 +106,7 @@ export async function runUp(count: string | undefined, flags: Flags): Promise<nu
 }
 
 type ServeContext = {
+  readonly job: Job;
   readonly access: Access;
   readonly trial: Trial;
   readonly stops: Stops;
@@ -112,16 +117,14 @@ type ServeContext = {
 /** Runs the prompt, or the commands of a pipe. Resolves to the exit status. */
 async function serve(cluster: Cluster, options: AdminOptions, context: ServeContext): Promise<number> {
   const stop = AbortSignal.any([context.stops.asked.signal, ...(process.stdin.isTTY ? [] : [context.ended])]);
-  using admin = new AdminClient(options);
+  using admin = await context.job.dialAdmin(options);
   await using store = openStore(options);
   const interpreter = new Interpreter(store, [...clusterCommands(cluster, admin, context.trial), consoleCommand(admin, context.access)]);
   interpreter.advise = (error) => adviceAtPrompt(cluster, error);
   if (!process.stdin.isTTY) {
     return await servePipe(interpreter, stop);
   }
-  process.stdout.write(
-    "Try PUT city Paris, then KILL 1 and GET city. HELP lists all commands. EXIT stops the servers and keeps their data.\n",
-  );
+  void print(["Try PUT city Paris, then KILL 1 and GET city. HELP lists all commands. EXIT stops the servers and keeps their data."]);
   const prompt = new Prompt(interpreter);
   const announce = (text: string): void => prompt.announce(text);
   Object.assign(context.reports, { announce, warn: announce });
@@ -133,18 +136,18 @@ async function serve(cluster: Cluster, options: AdminOptions, context: ServeCont
 
 /** Only EXIT or `stop` ends the servers. The input may be closed or unreadable, as under nohup or a service manager. */
 async function servePipe(interpreter: Interpreter, stop: AbortSignal): Promise<number> {
-  process.stdout.write("Running. Press Ctrl-C or send SIGTERM to stop.\n");
   const stopped = new Promise<number>((resolve) => stop.addEventListener("abort", () => resolve(EXIT.ok), { once: true }));
+  await print(["Running. Press Ctrl-C or send SIGTERM to stop."]);
   const nextLine = (): Promise<string | undefined> =>
-    readLine().catch((error: unknown) => void (error instanceof CliError && process.stderr.write(renderError(error))));
-  const piped = runPiped(interpreter, { nextLine, output: process.stdout, errors: process.stderr }, stop);
+    readLine().catch((error: unknown) => void (error instanceof CliError && note(renderError(error).trimEnd())));
+  const piped = runPiped(interpreter, { nextLine }, stop);
   return await Promise.race([stopped, piped.then(({ isExit, exitCode }) => (isExit ? exitCode : stopped))]);
 }
 
-type AgreementOptions = AdminOptions & { readonly access: Access; readonly trace: Trace };
+type AgreementOptions = { readonly job: Job; readonly options: AdminOptions; readonly access: Access; readonly trace: Trace };
 
-async function reportAgreement(cluster: Cluster, { access, trace, ...options }: AgreementOptions, signal: AbortSignal): Promise<void> {
-  using client = new AdminClient({ ...options, timeoutMs: STATUS_MS });
+async function reportAgreement(cluster: Cluster, { job, options, access, trace }: AgreementOptions, signal: AbortSignal): Promise<void> {
+  using client = await job.dialAdmin({ ...options, timeoutMs: STATUS_MS });
   const endpoints = (): readonly string[] => cluster.running.map((server) => server.planned.clientAddress);
   const { coordinator, rows } = await waitForAgreement(client, endpoints, {
     timeoutMs: AGREE_MS_MAX,
@@ -155,31 +158,29 @@ async function reportAgreement(cluster: Cluster, { access, trace, ...options }: 
     return;
   }
   const election = trace.election().map(harmless);
-  process.stdout.write(election.length === 0 ? "" : `The first election, as its winner saw it:\n${election.join("\n")}\n\n`);
+  await printText(election.length === 0 ? "" : `The first election, as its winner saw it:\n${election.join("\n")}\n\n`);
   if (coordinator !== undefined) {
     const { clientAddress, clusterId, access: checks } = firstMemberOf(rows, coordinator);
     const web = webAddress(`${access.plainText ? "http" : "https"}://${clientAddress}`, access.secret, clusterId);
-    const flags = clientFlags(cluster.plan, access, await hasUsers(options));
-    process.stdout.write(`${describeReady(coordinator, web, cluster.plan, flags)}${browserNeeds(checks)}\n`);
+    const flags = clientFlags(cluster.plan, access, await hasUsers(job.dial(options)));
+    await printText(`${describeReady(coordinator, web, cluster.plan, flags)}${browserNeeds(checks)}\n`);
     return;
   }
   const health = judge(rows);
-  process.stdout.write(
-    `Not ready after ${AGREE_MS_MAX / 1000} s: ${health.summary}\n${health.notes.map((note) => `  ${note}\n`).join("")}`,
-  );
+  await printText(`Not ready after ${AGREE_MS_MAX / 1000} s: ${health.summary}\n${health.notes.map((line) => `  ${line}\n`).join("")}`);
 }
 
 async function stopCluster(cluster: Cluster, stops: Stops): Promise<void> {
   stops.asked.abort();
   const count = cluster.running.length;
   if (count > 0) {
-    process.stdout.write(`Stopping ${counted(count, "server")} ...\n`);
+    void printText(`Stopping ${counted(count, "server")} ...\n`);
   }
   await cluster.stopAll(stops.hurry.signal);
   if (count > 0) {
     const { dataDirShown } = cluster.plan;
     const flag = dataDirFlag(dataDirShown);
-    process.stdout.write(
+    await printText(
       asTyped(`Stopped. The data is kept in ${dataDirShown}.\n  Start again:  synod up${flag}\n  Delete it:    synod down --wipe${flag}\n`),
     );
   }
@@ -202,7 +203,7 @@ function listenForStops(): Stops {
   if (process.stdin.isTTY) {
     process.stdin.on("error", hangUp);
   }
-  process.stdout.removeAllListeners("error").on("error", hangUp);
+  onStdoutFailure(hangUp);
   return stops;
 }
 

@@ -16,8 +16,8 @@ import {
 import type { ApiError } from "../../../api/rpc/terms/synod-errors.ts";
 import { messageOf } from "../../../base/errors.ts";
 import { MICROS_A_MILLI } from "../../../base/time.ts";
-import { settingsOf } from "../../../client/calls/settings.ts";
-import { AdminClient, type AdminOptions } from "../../../connect/admin-client.ts";
+import type { Caller } from "../../../client/calls/caller.ts";
+import type { AdminClient } from "../../../connect/admin-client.ts";
 import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
 import { asTyped } from "../../../terminal/as-typed.ts";
 import { CliError } from "../../../terminal/errors.ts";
@@ -53,13 +53,13 @@ export class Trial {
   private isAtWork = false;
 
   /** `url`: that of a server, for the commands that the page shows. */
-  constructor(cluster: Cluster, options: AdminOptions, url: string) {
+  constructor(cluster: Cluster, { admin, caller }: { readonly admin: AdminClient; readonly caller: Caller }, url: string) {
     this.cluster = cluster;
     this.url = url;
-    this.client = new AdminClient(options);
+    this.client = admin;
     this.lookout = new Lookout(cluster, this.client);
     this.writer = new Writer({
-      settings: settingsOf(options.endpoints, options),
+      servers: caller.settings.endpoints.map((endpoint) => caller.servers.connectionTo(endpoint)),
       history: this.history,
       isWanted: () => this.isWanted(),
       onAnswer: (ms) => this.onAnswer(ms),

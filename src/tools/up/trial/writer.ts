@@ -6,8 +6,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { MICROS_A_MILLI } from "../../../base/time.ts";
 import { utf8Decode, utf8Encode } from "../../../base/utf8.ts";
-import { Connection } from "../../../client/calls/connection.ts";
-import type { Settings } from "../../../client/calls/settings.ts";
+import type { Connection } from "../../../client/calls/connection.ts";
 import { isPassing } from "../../../client/checks.ts";
 import { StoreError } from "../../../client/error.ts";
 import { KV } from "../../../client/wire/etcd.ts";
@@ -29,7 +28,7 @@ const ROUND_PAUSE_MS = 20;
 const COUNT_DIGITS = 9;
 
 export type WriterOptions = {
-  readonly settings: Settings;
+  readonly servers: readonly Connection[];
   readonly history: TrialHistory;
   /** Checked before each key: whether the page is still open. */
   readonly isWanted: () => boolean;
@@ -54,7 +53,7 @@ export class Writer {
 
   constructor(options: WriterOptions) {
     this.options = options;
-    this.servers = options.settings.endpoints.map((endpoint) => new Connection(endpoint, options.settings));
+    this.servers = options.servers;
     this.order = [...this.servers];
   }
 
