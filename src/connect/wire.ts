@@ -106,7 +106,7 @@ export const Upkeep = {
     message({ revision: [1, "number"] }),
     message({ header, hash: [2, "number"], compactRevision: [3, "number"], hashRevision: [4, "number"] }),
   ),
-  snapshot: method(`${MAINTENANCE}/Snapshot`, Empty, message({ remainingBytes: [2, "number"], blob: [3, "bytes"] })),
+  snapshot: method(`${MAINTENANCE}/Snapshot`, Empty, message({ header, remainingBytes: [2, "number"], blob: [3, "bytes"] })),
 };
 
 const MemberId = message({ id: [1, "uint64"] });

@@ -8,10 +8,10 @@ import { Turnstile } from "../client/calls/turnstile.ts";
 import { hasCode } from "../client/checks.ts";
 import { StoreError } from "../client/error.ts";
 import { NEVER } from "../client/waiting.ts";
-import { header, KeyValue, KV, Lease } from "../client/wire/etcd.ts";
+import { KeyValue, KV, Lease } from "../client/wire/etcd.ts";
 import { FIRST_KEY } from "../client/wire/keys.ts";
 import { type Decoded, decode, type Init, message, method } from "../client/wire/protobuf.ts";
-import { Authentication } from "../connect/wire.ts";
+import { Authentication, Upkeep } from "../connect/wire.ts";
 import {
   Compacted,
   LEASE_CALLS_MAX,
@@ -36,7 +36,6 @@ const WATCH = method(
     events: [11, "bytes", "repeated"],
   }),
 );
-const SNAPSHOT = method("/etcdserverpb.Maintenance/Snapshot", message({}), message({ header, blob: [3, "bytes"] }));
 const EventHead = message({ kv: [2, message({ modRevision: KeyValue.fields.modRevision, lease: KeyValue.fields.lease })] });
 /** A snapshot is given up after this long without a byte. */
 const SILENCE_MS = 60_000;
@@ -114,7 +113,7 @@ class EtcdSource implements Source {
   }
 
   snapshot(): AsyncGenerator<{ readonly header: { readonly revision: number }; readonly blob: Uint8Array }, void> {
-    return readStream(this.connection, SNAPSHOT, {}, this.streamOptions(SILENCE_MS));
+    return readStream(this.connection, Upkeep.snapshot, {}, this.streamOptions(SILENCE_MS));
   }
 
   private async *watch(startRevision: number, fragment: boolean): AsyncGenerator<RevisionSlice, void> {

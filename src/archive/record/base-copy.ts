@@ -1,9 +1,7 @@
 /** Copies a snapshot into the archive piece by piece, so that it is never whole in memory, nor in the clear on a disk. */
-import { createHash } from "node:crypto";
 import { StoreError } from "../../client/error.ts";
-import { isBolt } from "../../core/etcd-file/bolt-reader.ts";
+import { verified } from "../../connect/snapshot-stream.ts";
 import { type Source, whileAlive } from "../../follow/cluster.ts";
-import { CliError, EXIT } from "../../terminal/errors.ts";
 import { type Extent, pieceName } from "../format/names.ts";
 import { hasAuth, type ManifestHeader } from "../format/object.ts";
 import type { ArchiveClock } from "./clock.ts";
@@ -41,7 +39,6 @@ export async function copySnapshot(source: Source, options: CopyOptions): Promis
   try {
     for await (const { content, revision } of piecesOf(source, options.objectBytes)) {
       if (extent === undefined) {
-        await checkFormat(content);
         // The snapshot was taken between the two reads.
         const [first, last] = revision > 0 ? [revision, revision] : [before.revision, (await read()).revision];
         const { writer, timeMs } = options.clock.now();
@@ -60,16 +57,15 @@ export async function copySnapshot(source: Source, options: CopyOptions): Promis
 
 /** At least one piece, each valid while the next is filled. The last comes only if the snapshot matches its checksum. */
 async function* piecesOf(source: Source, pieceBytes: number): AsyncGenerator<{ readonly content: Uint8Array; readonly revision: number }> {
-  const checksum = createHash("sha256");
   let [room, spare] = [Buffer.allocUnsafe(pieceBytes), Buffer.allocUnsafe(pieceBytes)];
   let filled = 0;
-  let last = { header: { revision: 0 }, blob: new Uint8Array() as Uint8Array };
-  for await (const response of source.snapshot()) {
-    checksum.update(last.blob);
-    last = response;
+  let revision = 0;
+  const failure = (problem: string) => new StoreError(`the snapshot of ${source.endpoint} ${problem}`, { code: "internal" });
+  for await (const response of verified(source.snapshot(), failure)) {
+    revision = response.header.revision;
     for (let rest = response.blob; rest.length > 0;) {
       if (filled === room.length) {
-        yield { content: room, revision: response.header.revision };
+        yield { content: room, revision };
         [room, spare, filled] = [spare, room, 0];
       }
       const taken = rest.subarray(0, room.length - filled);
@@ -78,17 +74,5 @@ async function* piecesOf(source: Source, pieceBytes: number): AsyncGenerator<{ r
       rest = rest.subarray(taken.length);
     }
   }
-  if (!checksum.digest().equals(last.blob)) {
-    throw new StoreError(`the snapshot of ${source.endpoint} does not match its checksum`, { code: "internal" });
-  }
-  yield { content: room.subarray(0, filled), revision: last.header.revision };
-}
-
-async function checkFormat(start: Uint8Array): Promise<void> {
-  if (!(await isBolt(async (position, length) => start.subarray(position, position + length)))) {
-    throw new CliError("this cluster's snapshots are not in etcd's format, which Synod has from level 10 on", {
-      exitCode: EXIT.serverError,
-      hint: "synod upgrade finish\nonce all servers run this release",
-    });
-  }
+  yield { content: room.subarray(0, filled), revision };
 }
