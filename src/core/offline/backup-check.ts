@@ -7,7 +7,6 @@ import { pageBytesFor } from "../server/terms/memory.ts";
 import { chunksOf } from "../storage/snapshots/snapshot-file.ts";
 import { StorageFailure } from "../storage/storage-failure.ts";
 import { aboutBackup, openBackup } from "./backup-file.ts";
-import type { Saved } from "./backup-stream.ts";
 import type { OpenOptions } from "./etcd-snapshot.ts";
 
 /** How far a file was checked: only by its checksums, also by loading it, or also by its state hash. A warning says why not further. */
@@ -26,9 +25,9 @@ const SHARE_OF_FREE_MEMORY = 1 / 2;
 const NEWER = "The backup has a newer format, and was not loaded. To verify or restore it, use the version of the servers.";
 
 /** Rejects with a StorageFailure. A file that does not load is kept under another name: it may be the only copy. */
-export async function checkSaved(fileSystem: FileSystem, path: string, saved: Saved, options: CheckOptions): Promise<Checked> {
+export async function checkSaved(fileSystem: FileSystem, path: string, bytes: number, options: CheckOptions): Promise<Checked> {
   try {
-    const obstacle = await aboutBackup(path, () => obstacleTo(fileSystem, path, saved, options));
+    const obstacle = await aboutBackup(path, () => obstacleTo(fileSystem, path, bytes, options));
     if (obstacle !== null) {
       return { depth: "checksums", warnings: [obstacle] };
     }
@@ -48,8 +47,8 @@ export async function checkSaved(fileSystem: FileSystem, path: string, saved: Sa
 }
 
 /** Why the file cannot be loaded here; null if it can. */
-async function obstacleTo(fileSystem: FileSystem, path: string, saved: Saved, { memoryBytesFree }: CheckOptions): Promise<string | null> {
-  let storeBytes = saved.bytes;
+async function obstacleTo(fileSystem: FileSystem, path: string, bytes: number, { memoryBytesFree }: CheckOptions): Promise<string | null> {
+  let storeBytes = bytes;
   try {
     for await (const first of chunksOf(fileSystem, path)) {
       storeBytes = Math.max(storeBytes, storeBytesOf(first));

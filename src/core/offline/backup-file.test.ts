@@ -33,7 +33,7 @@ import { encodeEnd, encodeHead, hashChunks, placeOf, SNAPSHOT_HEAD_BYTES } from 
 import { CONFIGURATION, openWorld, SMALL_SEGMENT, seededRandom } from "../storage/testing/storage-world.ts";
 import { checkSaved } from "./backup-check.ts";
 import { openBackup, restoreBackup } from "./backup-file.ts";
-import { type BackupPart, streamBackup } from "./backup-stream.ts";
+import { type BackupPart, backupPieces } from "./backup-stream.ts";
 import { restoreFounder } from "./restored-founder.ts";
 
 const FILE = "/backups/b";
@@ -80,8 +80,11 @@ async function* streamOf(parts: readonly BackupPart[], failure?: Error): AsyncGe
 }
 
 async function writeBackup(fileSystem: FileSystem, path: string, parts: AsyncIterable<BackupPart>) {
-  const file = await fileSystem.open(path, { mode: "create", durable: false });
-  return await streamBackup(async (bytes) => writeAt(file, await file.size(), bytes), parts).finally(() => file.close());
+  await using file = await fileSystem.open(path, { mode: "create", durable: false });
+  for await (const piece of backupPieces(parts)) {
+    await writeAt(file, await file.size(), piece);
+  }
+  return await file.size();
 }
 
 function newDisk(): TestDisk {
@@ -103,9 +106,8 @@ test("a backup is read back, and starts a cluster with the same state at a later
     const of = store(keys);
     const { fileSystem } = tools(disk);
     const written = await writeBackup(fileSystem, FILE, streamOf(partsOf(of)));
-    assert.equal(written.index, keys);
     const { meta, bytes, store: opened } = await openBackup(fileSystem, FILE);
-    assert.deepEqual([meta?.index, bytes, opened.stats().keys, opened.revision], [keys, written.bytes, keys, keys + 1]);
+    assert.deepEqual([meta?.index, bytes, opened.stats().keys, opened.revision], [keys, written, keys, keys + 1]);
 
     const restored = await restoreBackup({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS });
     const { storage } = await openWorld(disk, 1, { directory: "/new" });

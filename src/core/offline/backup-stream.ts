@@ -1,4 +1,4 @@
-/** Writes the backup file that a server sends. Its end follows only a whole backup, so no reader takes a broken one. */
+/** Reads the backup file that a server sends. Its end follows only a whole backup, so no reader takes a broken one. */
 import { equalBytes } from "../../base/bytes.ts";
 import { sha256 } from "../../base/native.ts";
 
@@ -10,32 +10,29 @@ export type BackupPart = {
     | { readonly case: undefined };
 };
 
-/** A backup that was saved: the last slot of its state, and the size of its file. */
-export type Saved = { readonly index: number; readonly bytes: number };
-
 /** The stream of a backup was incomplete. No file is kept. */
 export class BackupBroken extends Error {
   override readonly name = "BackupBroken";
 }
 
-export async function streamBackup(write: (bytes: Uint8Array) => Promise<void>, parts: AsyncIterable<BackupPart>): Promise<Saved> {
+export async function* backupPieces(parts: AsyncIterable<BackupPart>): AsyncGenerator<Uint8Array, void> {
   /** The newest piece, which waits for the next or for the checksum. */
   let held: Uint8Array | undefined;
   const checksum = sha256();
-  let bytes = 0;
   for await (const { part } of parts) {
     if (part.case === "file") {
-      await (held && write(held));
+      if (held !== undefined) {
+        yield held;
+      }
       held = part.value;
       checksum.update(held);
-      bytes += held.length;
     } else if (part.case === undefined) {
       throw new BackupBroken("The server sent a part that this version does not know. Use the version of the servers.");
     } else if (held === undefined || !equalBytes(checksum.digest(), part.value.sha256)) {
       throw new BackupBroken("The backup was corrupted in transit, and was discarded.");
     } else {
-      await write(held);
-      return { index: Number(part.value.slot), bytes };
+      yield held;
+      return;
     }
   }
   throw new BackupBroken("The stream ended before the backup was complete, so it was discarded.");

@@ -1,51 +1,53 @@
 /** Saves the backup that a server sends. A file gets its name only once it is verified, and never takes the place of another. */
-import { lstatSync } from "node:fs";
 import { dirname } from "node:path";
 import { crc32 } from "node:zlib";
-import { codeOf } from "../../base/errors.ts";
-import { type Checked, type CheckOptions, checkSaved } from "../../core/offline/backup-check.ts";
-import { type BackupPart, type Saved, streamBackup } from "../../core/offline/backup-stream.ts";
-import type { File } from "../../core/ports/file.ts";
-import { writeAt } from "../../core/storage/directory/layout.ts";
-import { SNAPSHOT_SYNC_BYTES } from "../../core/storage/limits.ts";
+import { type Checked, checkSaved } from "../../core/offline/backup-check.ts";
+import { type BackupPart, backupPieces } from "../../core/offline/backup-stream.ts";
+import type { FileSystem } from "../../core/ports/file.ts";
 import { readContent } from "../../core/storage/snapshots/snapshot-file.ts";
-import { failureOf, isForbidden, StorageFailure } from "../../core/storage/storage-failure.ts";
+import { StorageFailure } from "../../core/storage/storage-failure.ts";
 import { freeMemoryBytes } from "../../grpc/machine-memory.ts";
 import type { RosterEntry } from "../../paxos/terms/configuration.ts";
-import { writeWhole } from "../../terminal/output/whole-file.ts";
+import type { Pipe } from "../../terminal/output/pipe.ts";
+import { progressLine } from "../../terminal/output/progress.ts";
+import { save } from "../../terminal/output/save.ts";
 import { NodeFileSystem } from "../adapters/node-file-system.ts";
-import { CommandFiles, type CommandFilesOptions } from "./command-files.ts";
+import { CommandFiles } from "./command-files.ts";
 
 const READ_BYTES = 1024 * 1024;
-/** Texts for the error codes that mean a wrong path rather than a bad disk. */
-const NO_DIRECTORY: Readonly<Record<string, string>> = { ENOENT: "there is no such directory", ENOTDIR: "this is a file, not a directory" };
+const INSTEAD = "the name of a new file, or --keep to add a backup to a directory";
 
-/** Writes to a new file, and loads that; or to a pipe. Rejects with a StorageFailure, BackupBroken, or what `parts` threw. */
-export async function saveBackup(
-  to: string | ((bytes: Uint8Array) => Promise<void>),
-  parts: AsyncIterable<BackupPart>,
-  watching: CommandFilesOptions & Partial<CheckOptions> = {},
-): Promise<Saved & Checked> {
-  if (typeof to !== "string") {
-    return { ...(await streamBackup(to, parts)), depth: "checksums", warnings: [] };
-  }
-  const files = new CommandFiles(watching);
-  let result: (Saved & Checked) | undefined;
-  const write = async (draft: string): Promise<void> => {
-    const file = await files.open(draft, { mode: "create", durable: false });
-    const saved = await fill(file, to, parts).finally(() => file.close());
-    result = { ...saved, ...(await checkSaved(files, draft, saved, { memoryBytesFree: freeMemoryBytes(), ...watching })) };
-  };
-  try {
-    const isFree = lstatSync(to, { throwIfNoEntry: false }) === undefined;
-    if (isFree && (await files.run(() => writeWhole(to, write, { existing: "keep" }))) && result !== undefined) {
-      return result;
+/** A pipe is not `checked`. */
+type Saved = { readonly bytes: number; readonly checked: Checked | undefined };
+
+/** Writes to a new file, and loads that; or to a pipe. Rejects as `save` does, or with a StorageFailure or BackupBroken. */
+export async function saveBackup(to: string | Pipe, parts: AsyncIterable<BackupPart>, signal?: AbortSignal): Promise<Saved> {
+  let [bytes, checksum] = [0, 0];
+  let checked: Checked | undefined;
+  async function* pieces(): AsyncGenerator<Uint8Array> {
+    const onProgress = progressLine("Saving");
+    for await (const piece of backupPieces(parts)) {
+      checksum = piece.length === 0 ? checksum : crc32(piece, checksum);
+      bytes += piece.length;
+      onProgress(bytes);
+      yield piece;
     }
-  } catch (error) {
-    throw Error.isError(error) && /^E[A-Z]+$/.test(codeOf(error)) ? unwritable(error, to) : error;
   }
-  const remedy = "Name another file. To add a backup to a directory, use --keep.";
-  throw new StorageFailure("foreign", "exists already: a backup overwrites nothing", { path: to, remedy });
+  const check = async (draft: string): Promise<void> => {
+    const onProgress = progressLine("Verifying");
+    const onRead = (bytesRead: number): void => {
+      signal?.throwIfAborted();
+      onProgress(bytesRead);
+    };
+    const files = new CommandFiles({ onRead });
+    if ((await checksumOf(files, draft)) !== checksum) {
+      const about = { path: dirname(draft), remedy: "Use another disk." };
+      throw new StorageFailure("corrupt", "the disk returns other bytes than it was given", about);
+    }
+    checked = await checkSaved(files, draft, bytes, { memoryBytesFree: freeMemoryBytes() });
+  };
+  await save(to, pieces(), { existing: "keep", instead: INSTEAD, check, signal });
+  return { bytes, checked };
 }
 
 /** The members that a saved backup names. Reads only its footer. */
@@ -54,35 +56,12 @@ export async function readRoster(path: string): Promise<readonly RosterEntry[]> 
   return (await readContent(file, path).finally(() => file.close())).meta.configuration.roster;
 }
 
-/** Syncs in steps, because a server's log may share the disk. Then reads all back. */
-async function fill(file: File, path: string, parts: AsyncIterable<BackupPart>): Promise<Saved> {
-  let [size, synced, written, read] = [0, 0, 0, 0];
-  const append = async (bytes: Uint8Array): Promise<void> => {
-    await writeAt(file, size, bytes);
-    written = bytes.length === 0 ? written : crc32(bytes, written);
-    size += bytes.length;
-    if (size - synced >= SNAPSHOT_SYNC_BYTES) {
-      await file.sync();
-      synced = size;
-    }
-  };
-  const saved = await streamBackup(append, parts);
-  await file.sync();
+async function checksumOf(files: FileSystem, path: string): Promise<number> {
+  await using file = await files.open(path, { mode: "read", durable: false });
+  const [size, room] = [await file.size(), new Uint8Array(READ_BYTES)];
+  let checksum = 0;
   for (let at = 0; at < size; at += READ_BYTES) {
-    read = crc32(await file.read(at, Math.min(READ_BYTES, size - at)), read);
+    checksum = crc32(await file.read(at, READ_BYTES, room), checksum);
   }
-  if (read !== written) {
-    throw new StorageFailure("corrupt", "the disk returns other bytes than it was given", { path, remedy: "Use another disk." });
-  }
-  return saved;
-}
-
-function unwritable(cause: Error, path: string): StorageFailure {
-  const isClosed = isForbidden(cause) || codeOf(cause) === "EROFS";
-  const finding = isClosed ? `no file can be made here: ${cause.message}` : NO_DIRECTORY[codeOf(cause)];
-  if (finding === undefined) {
-    return failureOf(cause, path, "write the backup");
-  }
-  const remedy = isClosed ? "Check the path, and whether this user may use it." : "Check the path.";
-  return new StorageFailure("foreign", finding, { path: dirname(path), remedy, cause });
+  return checksum;
 }

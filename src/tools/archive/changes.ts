@@ -9,14 +9,17 @@ import type { ArchiveReader } from "../../archive/read/reader.ts";
 import { BrokenLog } from "../../archive/read/replay.ts";
 import { formatDuration } from "../../base/quantities.ts";
 import { badArgument, CliError, EXIT } from "../../terminal/errors.ts";
-import { type Flags, numberFlag, textFlag } from "../../terminal/flags.ts";
+import { numberFlag, textFlag } from "../../terminal/flags.ts";
 import { note, print } from "../../terminal/output/print.ts";
 import { clearProgress } from "../../terminal/output/progress.ts";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
+import type { Job } from "../frame/command.ts";
 import { openFor } from "./open.ts";
 import { timeFlag } from "./options.ts";
 
-export async function runChanges([url = "", prefix = ""]: readonly string[], flags: Flags): Promise<number> {
+export async function runChanges(job: Job): Promise<void> {
+  const { flags } = job;
+  const [url = "", prefix = ""] = job.args;
   const [sinceMs = 0, untilMs = Number.POSITIVE_INFINITY] = [timeFlag(flags, "since"), timeFlag(flags, "until")];
   if (sinceMs > untilMs) {
     throw badArgument(`--since is ${isoTime(sinceMs)}, which is after --until`, "the earlier time for --since");
@@ -64,7 +67,6 @@ export async function runChanges([url = "", prefix = ""]: readonly string[], fla
   if (remarks.length > 0) {
     note(remarks.join(" "));
   }
-  return EXIT.ok;
 }
 
 /** Where the time that was asked for reaches beyond the archive. */

@@ -48,7 +48,7 @@ const READ_COMMANDS: readonly Command[] = [
     formats: FORMATS,
     notes:
       "It needs no key, and goes by names, sizes and manifests: verify reads the objects.\nThe status is 6 if an object is known to be missing or damaged.",
-    run: async ({ args, flags }) => (await import("./list.ts")).runList(args, flags),
+    run: async (job) => (await import("./list.ts")).runList(job),
   },
   {
     name: "changes",
@@ -63,7 +63,7 @@ const READ_COMMANDS: readonly Command[] = [
     },
     formats: FORMATS,
     notes: `To go back to just before revision N, give --rev N-1 to extract or revert.\n${TIME_HELP}`,
-    run: async ({ args, flags }) => (await import("./changes.ts")).runChanges(args, flags),
+    run: async (job) => (await import("./changes.ts")).runChanges(job),
   },
   {
     name: "verify",
@@ -73,7 +73,7 @@ const READ_COMMANDS: readonly Command[] = [
     formats: FORMATS,
     notes: `It checks every checksum, and that the log has no gap. Unless it lacks the key, it also rebuilds each base from the
 one before plus the log, and compares all keys. The status is 6 if anything is wrong.`,
-    run: async ({ args, flags }) => (await import("./verify.ts")).runVerify(args, flags),
+    run: async (job) => (await import("./verify.ts")).runVerify(job),
   },
   {
     name: "extract",
@@ -87,7 +87,7 @@ one before plus the log, and compares all keys. The status is 6 if anything is w
     },
     formats: FORMATS,
     notes: `Without --at or --rev it takes the newest revision. It unpacks a base in TMPDIR, and holds the live keys in memory.\n${TIME_HELP}`,
-    run: async ({ args, flags }) => (await import("./extract.ts")).runExtract(args, flags),
+    run: async (job) => (await import("./extract.ts")).runExtract(job),
   },
 ];
 

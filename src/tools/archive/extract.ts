@@ -1,27 +1,29 @@
 /** `synod archive extract`. */
 import { resolve } from "node:path";
 import { UNKNOWN_TTL_SECONDS } from "../../archive/format/part.ts";
-import { checkNewFile, snapshotOf, writeNewFile } from "../../archive/read/extract.ts";
+import { snapshotOf } from "../../archive/read/extract.ts";
 import { describePoint, isoTime } from "../../archive/read/point.ts";
 import { readKeys } from "../../archive/read/state.ts";
 import { chooseUsers, describeUsers } from "../../archive/read/users.ts";
 import { counted } from "../../base/quantities.ts";
 import { CliError, EXIT } from "../../terminal/errors.ts";
-import { type Flags, isSet, textFlag } from "../../terminal/flags.ts";
+import { isSet } from "../../terminal/flags.ts";
 import { pipeFor } from "../../terminal/output/pipe.ts";
-import { note, show } from "../../terminal/output/print.ts";
+import { note } from "../../terminal/output/print.ts";
 import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
-import { interruption } from "../../terminal/signals.ts";
+import { checkNewFile, interruptionFor, save } from "../../terminal/output/save.ts";
+import type { Job } from "../frame/command.ts";
 import { openFor, pointFor } from "./open.ts";
 
 const NEXT =
   "Give it to `synod restore` or `synod snapshot restore`. For an etcd: `etcdutl snapshot restore --bump-revision 1000000000 --mark-compacted`.";
 
-export async function runExtract([url = "", file = ""]: readonly string[], flags: Flags): Promise<number> {
-  const pipe = await pipeFor(file, "archive extract URL");
-  const path = resolve(file);
-  if (pipe === undefined) {
-    await checkNewFile(path);
+export async function runExtract(job: Job): Promise<void> {
+  const { flags } = job;
+  const [url = "", file = ""] = job.args;
+  const to = (await pipeFor(file, "archive extract URL")) ?? resolve(file);
+  if (typeof to === "string") {
+    checkNewFile(to);
   }
   const archive = await openFor(url, flags);
   try {
@@ -53,24 +55,20 @@ export async function runExtract([url = "", file = ""]: readonly string[], flags
       );
     }
     store.loadUsers(chosen.users);
-    const pieces = snapshotOf(store, progressLine("Writing"));
+    await save(to, snapshotOf(store, progressLine("Writing")), { existing: "keep", signal: interruptionFor(to) });
     const [keys, leases, users] = [store.stats().keys, store.leases.size, chosen.users.users.length];
     const content = `${counted(keys, "key")}, ${counted(leases, "lease")}, ${counted(users, "user")}`;
-    if (pipe !== undefined) {
-      for (const piece of pieces) {
-        await pipe.write(piece);
-      }
-      note(`${describePoint(point)}\n${pipe.name}: ${content}.`);
-      return EXIT.ok;
+    if (typeof to !== "string") {
+      note(`${describePoint(point)}\n${to.name}: ${content}.`);
+      return;
     }
-    await writeNewFile(path, pieces, interruption());
     const { revision, timeline, clusterId, writtenMs, completeMs, askedMs } = point;
     const [writtenBy, completeUntil, at] = [writtenMs, completeMs, askedMs].map((ms) => (ms === undefined ? ms : isoTime(ms)));
     const counts = { keys, leases, users, usersMatch: chosen.match };
     const result = {
-      simple: () => [describePoint(point), `${path}: ${content}.`, NEXT],
+      simple: () => [describePoint(point), `${to}: ${content}.`, NEXT],
       json: () => ({
-        file: path,
+        file: to,
         revision,
         timeline: timeline.name,
         clusterId,
@@ -81,8 +79,7 @@ export async function runExtract([url = "", file = ""]: readonly string[], flags
         timelineCause: point.cause,
       }),
     };
-    await show(result, textFlag(flags, "writeOut"));
-    return EXIT.ok;
+    await job.show(result);
   } finally {
     clearProgress();
   }

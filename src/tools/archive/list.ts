@@ -8,16 +8,17 @@ import { downtimesOf, type Gap, gapsOf } from "../../archive/read/gaps.ts";
 import { describeCause, isoTime } from "../../archive/read/point.ts";
 import { formatBytes, formatDuration } from "../../base/quantities.ts";
 import { CliError, EXIT } from "../../terminal/errors.ts";
-import { type Flags, textFlag } from "../../terminal/flags.ts";
-import { show } from "../../terminal/output/print.ts";
 import { renderTable } from "../../terminal/output/table.ts";
+import type { Job } from "../frame/command.ts";
 import { openFor, warnOfStrays } from "./open.ts";
 import { durationFlag } from "./options.ts";
 
 const STALE_AFTER_MS = 5 * 60_000;
 const HEADINGS = ["TIMELINE", "REVISIONS", "FROM", "TO", "BASES", "SIZE"];
 
-export async function runList([url = ""]: readonly string[], flags: Flags): Promise<number> {
+export async function runList(job: Job): Promise<void> {
+  const { flags } = job;
+  const [url = ""] = job.args;
   const staleAfterMs = durationFlag(flags, "stale-after", { allowsForever: true }) ?? STALE_AFTER_MS;
   const archive = await openFor(url, flags);
   const { timelines, foreign } = archive.catalog;
@@ -55,7 +56,7 @@ export async function runList([url = ""]: readonly string[], flags: Flags): Prom
       foreign,
     }),
   };
-  await show(result, textFlag(flags, "writeOut"));
+  await job.show(result);
   warnOfStrays(archive);
   for (const { firstMs, lastMs } of spans.flatMap(repeatedTimes)) {
     archive.warn(
@@ -78,7 +79,6 @@ export async function runList([url = ""]: readonly string[], flags: Flags): Prom
     const problem = ageMs === undefined ? lack : `the archive is stale: it is ${formatDuration(ageMs)} old`;
     throw new CliError(problem, { exitCode: EXIT.unhealthy, hint: "the log of synod archive run; start it if it does not run" });
   }
-  return EXIT.ok;
 }
 
 function describeDowntimes(spans: readonly Span[]): readonly string[] {

@@ -8,13 +8,15 @@ import { hasExpiredSince, verifyArchive } from "../../archive/read/verify.ts";
 import { counted, formatBytes } from "../../base/quantities.ts";
 import { CliError, EXIT } from "../../terminal/errors.ts";
 import { type Flags, textFlag } from "../../terminal/flags.ts";
-import { show } from "../../terminal/output/print.ts";
 import { clearProgress } from "../../terminal/output/progress.ts";
+import type { Job } from "../frame/command.ts";
 import { openFor, warnOfStrays } from "./open.ts";
 
 const ATTEMPTS_MAX = 3;
 
-export async function runVerify([url = ""]: readonly string[], flags: Flags): Promise<number> {
+export async function runVerify(job: Job): Promise<void> {
+  const { flags } = job;
+  const [url = ""] = job.args;
   const { archive, timelines, problems, worst, objects, bytes, rebuilt, isLocked } = await verifyAsItStands(url, flags);
   const isWhole = worst === undefined && timelines.some(({ spans }) => spans.length > 0);
   const result = {
@@ -27,7 +29,7 @@ export async function runVerify([url = ""]: readonly string[], flags: Flags): Pr
     ],
     json: () => ({ isWhole, problems: [...problems], objects, bytes, hasOpenedContents: !isLocked, rebuiltBases: rebuilt }),
   };
-  await show(result, textFlag(flags, "writeOut"));
+  await job.show(result);
   warnOfStrays(archive);
   for (const gap of gapsOf(timelines, await readLastHeaders(archive))) {
     archive.warn(describeGap(gap));
@@ -41,7 +43,6 @@ export async function runVerify([url = ""]: readonly string[], flags: Flags): Pr
   if (!isWhole) {
     throw new CliError("the archive has no finished base", { exitCode: EXIT.io, hint: "the log of synod archive run" });
   }
-  return EXIT.ok;
 }
 
 /** Begins again if the archiver's retention has deleted what it was about to read. */

@@ -2,14 +2,14 @@
 
 import { resolve } from "node:path";
 import { counted } from "../../base/quantities.ts";
-import { AdminClient } from "../../connect/admin-client.ts";
-import { operatorOptions } from "../../connect/client-options.ts";
-import { badArgument, EXIT } from "../../terminal/errors.ts";
+import type { AdminClient } from "../../connect/admin-client.ts";
+import { badArgument } from "../../terminal/errors.ts";
 import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.ts";
 import { type Pipe, pipeFor } from "../../terminal/output/pipe.ts";
-import { warn } from "../../terminal/output/print.ts";
-import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
-import { interruption } from "../../terminal/signals.ts";
+import { note, print, warn } from "../../terminal/output/print.ts";
+import { clearProgress } from "../../terminal/output/progress.ts";
+import { interruptionFor } from "../../terminal/output/save.ts";
+import type { AdminJob } from "../frame/command.ts";
 import { describeBackup } from "./facts.ts";
 import { inputPath, reading } from "./input.ts";
 import { Series } from "./series.ts";
@@ -23,21 +23,17 @@ const CHECKED = {
 
 const KEEP_EXAMPLE = "synod backup /var/backups --keep 14";
 
-/** Resolves to the exit status. */
-export async function runBackup(file: string, flags: Flags): Promise<number> {
-  const kept = keptOf(file, flags);
-  if (isSet(flags, "verify")) {
+export async function runBackup(job: AdminJob): Promise<void> {
+  const [file = ""] = job.args;
+  const kept = keptOf(file, job.flags);
+  if (isSet(job.flags, "verify")) {
     await verify(inputPath(file));
-    return EXIT.ok;
-  }
-  const pipe = kept === undefined ? await pipeFor(file, "backup") : undefined;
-  using client = new AdminClient(await operatorOptions(flags));
-  if (kept !== undefined) {
-    await saveToSeries(client, new Series({ directory: file, name: kept.name, now: new Date() }), kept.count);
+  } else if (kept === undefined) {
+    const to = (await pipeFor(file, "backup")) ?? resolve(file);
+    await saveTo(await job.admin(), to);
   } else {
-    await (pipe === undefined ? saveToFile(client, resolve(file)) : saveToPipe(client, pipe));
+    await saveToSeries(await job.admin(), new Series({ directory: file, name: kept.name, now: new Date() }), kept.count);
   }
-  return EXIT.ok;
 }
 
 /** Undefined without --keep. An empty directory is refused, because it is mostly a variable that is not set. */
@@ -58,43 +54,33 @@ function keptOf(directory: string, flags: Flags): { readonly count: number; read
 async function verify(path: string): Promise<void> {
   const { inspectBackup } = await import("../../main/files/last-resort.ts");
   const facts = await inspectBackup(path, reading()).finally(clearProgress);
-  process.stdout.write(describeBackup(path, facts));
+  await print(describeBackup(path, facts).trimEnd().split("\n"));
   facts.warnings.forEach(warn);
 }
 
 /** Old backups go only after the new one is read back. */
 async function saveToSeries(client: AdminClient, series: Series, keep: number): Promise<void> {
   series.deleteDrafts();
-  await saveToFile(client, series.newest);
+  await saveTo(client, series.newest);
   const { deleted, foreign } = await series.deleteAllBut(keep);
-  for (const path of deleted) {
-    process.stdout.write(`Deleted ${path}.\n`);
-  }
+  await print(deleted.map((path) => `Deleted ${path}.`));
   if (foreign.length > 0) {
     const files = `${counted(foreign.length, "file")} that this cluster did not make, up to ${foreign[0]}`;
-    process.stdout.write(`Kept ${files}. Delete such files once you no longer need them.\n`);
+    await print([`Kept ${files}. Delete such files once you no longer need them.`]);
   }
 }
 
-async function saveToFile(client: AdminClient, path: string): Promise<void> {
+async function saveTo(client: AdminClient, to: string | Pipe): Promise<void> {
   const { saveBackup } = await import("../../main/files/save-backup.ts");
-  const signal = interruption();
-  const watching = { catchSignals: () => signal, onWritten: progressLine("Saving"), onRead: progressLine("Verifying") };
-  const { held, bytes, depth, warnings } = await saveBackup(path, client.backup({ signal }), watching).finally(clearProgress);
+  const signal = interruptionFor(to);
+  const { bytes, checked } = await saveBackup(to, client.backup({ signal }), signal);
+  const name = typeof to === "string" ? to : to.name;
+  if (checked === undefined) {
+    note(`${name}: ${bytes} bytes.`);
+    return;
+  }
+  const { held, depth, warnings } = checked;
   const content = held === undefined ? "" : `revision ${held.revision}, ${counted(held.keys, "key")}, `;
-  process.stdout.write(`${path}: ${content}${bytes} bytes, ${CHECKED[depth]}.\n`);
+  await print([`${name}: ${content}${bytes} bytes, ${CHECKED[depth]}.`]);
   warnings.forEach(warn);
-}
-
-async function saveToPipe(client: AdminClient, pipe: Pipe): Promise<void> {
-  const { saveBackup } = await import("../../main/files/save-backup.ts");
-  const onWritten = progressLine("Saving");
-  let written = 0;
-  const write = (piece: Uint8Array): Promise<void> => {
-    written += piece.length;
-    onWritten(written);
-    return pipe.write(piece);
-  };
-  const { bytes } = await saveBackup(write, client.backup()).finally(clearProgress);
-  process.stderr.write(`${pipe.name}: ${bytes} bytes.\n`);
 }

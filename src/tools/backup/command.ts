@@ -13,5 +13,5 @@ export const backup: Command = {
   },
   needs: "admin",
   notes: "Here --command-timeout is an idle timeout: how long to wait for more data.",
-  run: async ({ args: [file = ""], flags }) => (await import("./backup.ts")).runBackup(file, flags),
+  run: async (job) => (await import("./backup.ts")).runBackup(job),
 };

@@ -1,16 +1,16 @@
 /** Makes the new store's files from a snapshot of the running one: as a trial, and again behind the fence. */
 import { createHash } from "node:crypto";
-import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { counted } from "../../base/quantities.ts";
 import type { Caller } from "../../client/calls/caller.ts";
+import { snapshotBlobs } from "../../connect/snapshot-stream.ts";
 import { differenceOf, type Summary, summaryOfFile } from "../../core/offline/state-summary.ts";
 import { NodeFileSystem } from "../../main/adapters/node-file-system.ts";
 import { hexId, type Inventory, revisionOf, saveInventory, takeInventory } from "../../mirror/inventory.ts";
 import { refusal } from "../../terminal/errors.ts";
 import { progressLine } from "../../terminal/output/progress.ts";
+import { type Pieces, save } from "../../terminal/output/save.ts";
 import { syncPath } from "../../terminal/output/whole-file.ts";
-import { snapshotBlobs } from "../snapshot/save.ts";
 import { reach, type Source } from "./cluster.ts";
 import { checkSpace, remove, syncAll } from "./files.ts";
 import { marksOf } from "./marks.ts";
@@ -22,8 +22,7 @@ export async function convert(task: Task, source: Source, folder: string): Promi
   const { caller, roster } = source;
   const [path, keys] = [join(folder, "snapshot.db"), join(folder, "keys")];
   const download = async (server: Caller): Promise<Summary> => {
-    remove(path);
-    await writeFile(path, snapshotBlobs(server, { onSize: (bytes) => checkSpace(folder, 2 * bytes) }), { mode: 0o600, flag: "wx" });
+    await saveSnapshot(path, snapshotBlobs(server, { onSize: (bytes) => checkSpace(folder, 2 * bytes) }));
     return await summaryOfFile(new NodeFileSystem(), path, progressLine("Reading"));
   };
   remove(join(folder, "new"));
@@ -37,6 +36,14 @@ export async function convert(task: Task, source: Source, folder: string): Promi
   } finally {
     remove(path);
   }
+}
+
+/** First removes what a killed step has left, which may take the room. So the draft has a fixed name. */
+export async function saveSnapshot(path: string, pieces: Pieces): Promise<void> {
+  const draft = `${path}.part`;
+  remove(path);
+  remove(draft);
+  await save(path, pieces, { existing: "replace", draft });
 }
 
 /** Makes `new` in the folder. The fingerprint that it gives is short, for people, and also covers the members. */

@@ -9,7 +9,6 @@
  * own real directory, which `switch` finds untouched. If all members vote, that majority meets every quorum by itself, and
  * leaves Synod none. Once the voters have shrunk it may not, and nothing shows whether the copy of a voter is its last state.
  */
-import { writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { memberIdOf } from "../../api/etcd/header.ts";
 import { snapshotOf } from "../../archive/read/extract.ts";
@@ -30,7 +29,7 @@ import { warn } from "../../terminal/output/print.ts";
 import { progressLine } from "../../terminal/output/progress.ts";
 import { checkNoneServes, checkOwnAddress } from "./cluster.ts";
 import { checkDifferences } from "./comparing.ts";
-import { buildFrom, describe, keepCopy } from "./convert.ts";
+import { buildFrom, describe, keepCopy, saveSnapshot } from "./convert.ts";
 import type { Difference } from "./differences.ts";
 import { checkSpace, makeFolder, remove } from "./files.ts";
 import { type Member, planOf } from "./member.ts";
@@ -59,11 +58,13 @@ export async function convertStopped(task: Task, step: "check" | "copy"): Promis
   }
   const folder = isKept ? move.folder : makeFolder(join(member.folders.moves, "trial"));
   const path = join(folder, "snapshot.db");
+  function* pieces(): Generator<Uint8Array> {
+    checkSpace(folder, 2 * store.stats().dataBytes); // only now are the files of a killed step gone
+    yield* snapshotOf(store, progressLine("Writing"));
+  }
   let fingerprint: string;
   try {
-    remove(path);
-    checkSpace(folder, 2 * store.stats().dataBytes);
-    await writeFile(path, snapshotOf(store, progressLine("Writing")), { mode: 0o600, flag: "wx" });
+    await saveSnapshot(path, pieces());
     ({ fingerprint } = await buildFrom(task, roster, { path, summary }, folder));
   } finally {
     remove(isKept ? path : folder);

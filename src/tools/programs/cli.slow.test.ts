@@ -228,7 +228,7 @@ test("exit statuses, and one thing to try", async () => {
     ],
     [["handover", "2", ...at], 3, /^Error: '2' is not a member/],
     [["backup"], 128, /^Error: missing required argument 'file'\ntry: bin\/synod backup --help/],
-    [["backup", "/no/such/b", ...at], 1, /^Error: \/no\/such: there is no such directory\.\ntry: Check the path\.\n$/],
+    [["backup", "/no/such/b", ...at], 6, /^Error: \/no\/such\/b cannot be written: there is no such directory\ntry: a directory /],
     [["backup", "--verify", "/"], 1, /^Error: \/: this is a directory, not a backup\.\ntry: Check the path\.\n$/],
     [["backup", "--verify", "package.json"], 1, /package\.json: this is not a backup of Synod or of etcd\.\ntry: Check the path\.\n$/],
     [["restore", "b"], 128, /^Error: no server is named\ntry: --config /],

@@ -4,7 +4,6 @@ import { mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { prepare, restore, restoreAsFounder } from "../../../src/main/files/last-resort.ts";
-import { saveBackup } from "../../../src/main/files/save-backup.ts";
 import { withCluster } from "../../support/cluster.ts";
 import { ending, runProgram, SYNOD, spawnSynod } from "../../support/processes.ts";
 import { until } from "../../support/wait.ts";
@@ -81,8 +80,6 @@ test("backups through pipes, packed, and interrupted", async (t) => {
       const out = join(cluster.folder, "out");
       mkdirSync(out);
       const [path, to, address] = [join(cwd, "own.gz"), join(out, "new", "data"), server.paxosAddress];
-      const admin = cluster.admin();
-      await assert.rejects(saveBackup(join(out, "backup"), admin.backup(), interruptedAt(1000)), /^Error: interrupted$/);
       await assert.rejects(restore(path, to, address, interruptedAt(1000)), /^Error: interrupted$/);
       await assert.rejects(
         restoreAsFounder({ path, to, address, founders: [address], bump: 0 }, interruptedAt(1000)),
@@ -93,12 +90,14 @@ test("backups through pipes, packed, and interrupted", async (t) => {
       await recovery.release();
 
       server.signal("SIGSTOP");
-      const saving = spawnSynod(["snapshot", "save", join(out, "db"), "--dial-timeout", "10m", "--command-timeout", "10m"], { env });
-      await until("the temporary file", () => readdirSync(out).length > 0 || null);
-      saving.kill("SIGINT");
-      assert.deepEqual(await ending(saving), { status: 5, signal: null });
+      for (const command of [["backup"], ["snapshot", "save"]]) {
+        const saving = spawnSynod([...command, join(out, "db"), "--dial-timeout", "10m", "--command-timeout", "10m"], { env });
+        await until("the temporary file", () => readdirSync(out).length > 0 || null);
+        saving.kill("SIGINT");
+        assert.deepEqual(await ending(saving), { status: 5, signal: null });
+        assert.deepEqual(readdirSync(out), []);
+      }
       server.signal("SIGCONT");
-      assert.deepEqual(readdirSync(out), []);
     });
   });
 });

@@ -37,8 +37,8 @@ test("backup names a wrong path, and takes the longest name and a descriptor", {
   const script = new Script(user);
   await script.output(`synod backup ${"n".repeat(255)}; synod backup /dev/fd/3 3>file; synod backup --verify file`);
   equal(await script.output("echo mine >log; synod backup /dev/fd/7 7>>log; head -1 log"), "mine\n");
-  match((await script.run("synod backup none/f")).stderr, /none: there is no such directory/);
-  match((await script.run("synod backup file/f")).stderr, /file: this is a file, not a directory/);
+  match((await script.run("synod backup none/f")).stderr, /none\/f cannot be written: there is no such directory/);
+  match((await script.run("synod backup file/f")).stderr, /file\/f cannot be written: .* a file, not a directory/);
 });
 
 test("export exits with 6 if only the end of its output does not fit", async () => {
