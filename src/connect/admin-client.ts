@@ -1,4 +1,10 @@
-/** The calls of Synod's Admin service, made with the npm client's connections. It must never repeat a change whose outcome is unknown. */
+/**
+ * The calls of Synod's Admin service, made with the npm client's connections. It must never repeat a change whose outcome is unknown.
+ *
+ * One rule chooses the proof. A call shows what the options give. If a server refuses that, the call is made again with the cluster's
+ * secret alone, but never after a wrong password. A status is needed most when there is no quorum to check a proof. So it leaves out a
+ * login that cannot be made, and also turns to the secret at a server that is not ready.
+ */
 /// <reference lib="esnext.disposable" preserve="true" />
 import {
   create,
@@ -10,15 +16,19 @@ import {
   toBinary,
 } from "@bufbuild/protobuf";
 import { Admin, type BackupPart, type StatusResponse, type TargetSchema } from "../api/gen/admin_pb.ts";
+import type { Refusal } from "../api/operator/gather.ts";
+import { parseAddress } from "../base/address.ts";
 import type { RequestOptions } from "../client/api.ts";
-import { hasServerCode, isHandshakeRefused } from "../client/calls/call-error.ts";
+import { causeCodesOf, hasServerCode } from "../client/calls/call-error.ts";
 import { Caller } from "../client/calls/caller.ts";
 import { streamFromAny } from "../client/calls/read-stream.ts";
 import type { CallerOptions } from "../client/calls/settings.ts";
-import { checkWhole } from "../client/checks.ts";
+import { checkWhole, hasCode } from "../client/checks.ts";
 import { StoreError } from "../client/error.ts";
+import { keepAlive } from "../client/waiting.ts";
 import type { Method } from "../client/wire/protobuf.ts";
 import { pathOf } from "../grpc/terms/path.ts";
+import { isRefusedProof } from "../grpc/tls/reasons.ts";
 import type { OperatorSecret } from "../main/settings/operator-secret.ts";
 
 /** The servers of one cluster, and how to reach them. */
@@ -40,10 +50,14 @@ export type MemberChange =
   | { readonly kind: "move"; readonly replica: number; readonly address: string }
   | { readonly kind: "raiseLevel"; readonly level: number };
 
+type StatusOptions = RequestOptions & { readonly endpoint?: string; readonly probe?: boolean };
+/** What a connection shows: all that the options give, that without their login, or the cluster's secret alone. */
+type Proof = "given" | "no login" | "secret";
 type Target = MessageInitShape<typeof TargetSchema>;
 
 /** The client waits this much longer than the server, so that it hears why the server gave up. Milliseconds. */
 const ANSWER_MS = 500;
+const STATUS = methodOf(Admin.method.status);
 
 /** A generated method in the form that the npm client calls. */
 export function methodOf<I extends DescMessage, O extends DescMessage>(
@@ -56,42 +70,68 @@ export function methodOf<I extends DescMessage, O extends DescMessage>(
   };
 }
 
-/** Whether a server has refused the caller's login, certificate or secret, or the lack of one. The call had no effect then. */
-export function isCallerRefused(error: unknown): boolean {
-  return (
-    error instanceof StoreError && (error.code === "unauthenticated" || error.code === "permission-denied" || isHandshakeRefused(error))
-  );
+/** What the failure of a call says about the server; undefined if nothing shows that it runs. A refused call had no effect. */
+export function refusalOf(error: unknown): Refusal | undefined {
+  if (!(error instanceof StoreError)) {
+    return undefined;
+  }
+  if (hasCode(error, "unauthenticated", "permission-denied") || causeCodesOf(error).some(isRefusedProof)) {
+    return "refuses us";
+  }
+  return error.code === "unavailable" && Object(error.cause).ending === "answered" ? "not ready" : undefined;
 }
 
-/** `options` with the spare secret as their only proof; undefined if there is none. */
-export function bySpareSecret({ spareSecret, ...options }: AdminOptions): AdminOptions | undefined {
-  const { secret, readSecret } = spareSecret?.() ?? {};
-  return secret === undefined ? undefined : { ...options, login: undefined, secret, files: { ...options.files, readSecret } };
-}
-
-/** Connects when first used. Calls reject with a `StoreError`. All but `status` fall back on the spare secret. */
+/** Connects when first used. Calls reject with a `StoreError`. */
 export class AdminClient {
-  private readonly caller: Caller;
-  private readonly options: AdminOptions;
-  private spare: AdminClient | undefined;
+  readonly options: AdminOptions;
+  private readonly callers = new Map<Proof, Caller>();
+  /** The client addresses that `learn` has been told. */
+  private readonly members = new Set<string>();
+  /** Resolves with the reason if the login cannot be made. */
+  private loginTrial: Promise<StoreError | undefined> | undefined;
 
   constructor(options: AdminOptions) {
     this.options = options;
-    // A status must show a server of another cluster too, and a change names the cluster that it is for.
-    this.caller = new Caller(options.endpoints, { ...options, failsFast: true, follows: undefined });
+    this.callerWith("given"); // checks the options
+  }
+
+  /** The given servers, then those that it has learnt of. */
+  get endpoints(): readonly string[] {
+    return this.callerWith("given").endpoints;
+  }
+
+  /** Lets calls go to the members that `status` names too, so that a command outlives the removal of the server that it was given. */
+  learn(status: StatusResponse): void {
+    for (const { kind, clientAddress } of status.members) {
+      const address = parseAddress(clientAddress);
+      if (kind !== "other" && "canonical" in address) {
+        this.members.add(address.canonical);
+      }
+    }
   }
 
   /**
    * One server's view of the cluster: that of `endpoint`, which need not be among the client's, or of the first that answers.
    * With `probe`, a voter first tries for up to 5 s whether it could answer a write, and tells the outcome in `stuck`.
    */
-  status({
-    endpoint,
-    probe = false,
-    ...options
-  }: RequestOptions & { readonly endpoint?: string; readonly probe?: boolean } = {}): Promise<StatusResponse> {
-    const method = methodOf(Admin.method.status);
-    return endpoint === undefined ? this.caller.read(method, { probe }, options) : this.caller.at(endpoint, method, { probe }, options);
+  async status({ endpoint, probe = false, ...options }: StatusOptions = {}): Promise<StatusResponse> {
+    const ask = (caller: Caller): Promise<StatusResponse> =>
+      endpoint === undefined ? caller.read(STATUS, { probe }, options) : caller.at(endpoint, STATUS, { probe }, options);
+    this.loginTrial ??= this.tryLogin({ waitsForStart: endpoint === undefined });
+    const loginFailure = await this.loginTrial;
+    try {
+      return await this.prove(loginFailure === undefined ? "given" : "no login", ask, ["refuses us", "not ready"]);
+    } catch (error) {
+      if (loginFailure === undefined || !(error instanceof StoreError) || !hasServerCode(error, "user-empty")) {
+        throw error;
+      }
+      this.loginTrial = undefined;
+      throw new StoreError(
+        `${error.endpoint} answers, but a login needs a quorum (${loginFailure.message})`,
+        { code: "unavailable", endpoint: error.endpoint },
+        { ending: "answered" }, // without the server's code, whose hint would ask for a login
+      );
+    }
   }
 
   /** Resolves with the slot that decided the change, or 0 if nothing had to change. The code `refused` says why it is not safe now. */
@@ -115,8 +155,8 @@ export class AdminClient {
 
   /** The whole store as of one slot, after every acknowledged write: a file in parts, and its checksum. `timeoutMs` is for each part. */
   async *backup(options: OperatorRequestOptions = {}): AsyncGenerator<BackupPart, void> {
-    const waitMs = options.timeoutMs ?? this.caller.settings.timeoutMs;
     const { first, rest } = await this.operate(options, async (caller, target) => {
+      const waitMs = options.timeoutMs ?? caller.settings.timeoutMs;
       const request = { waitMs: BigInt(Math.ceil(waitMs)), target, levelMax: 1 };
       const parts = streamFromAny(caller, methodOf(Admin.method.backup), request, { ...options, silenceMs: waitMs + ANSWER_MS });
       return { first: await parts.next(), rest: parts };
@@ -133,33 +173,80 @@ export class AdminClient {
 
   /** Drops all connections and fails their calls. The next call dials again. */
   close(): void {
-    this.caller.servers.disconnect();
-    this.spare?.close();
+    for (const caller of this.callers.values()) {
+      caller.servers.disconnect();
+    }
   }
 
   [Symbol.dispose](): void {
     this.close();
   }
 
-  /** Makes an operator's call, and again with the spare secret if the caller is refused. That must not cover up a wrong password. */
-  private async operate<T>(options: OperatorRequestOptions, call: (caller: Caller, target: Target) => Promise<T>): Promise<T> {
+  /** Makes an operator's call. It names the cluster and the members that it is meant for. */
+  private operate<T>({ seen, ...options }: OperatorRequestOptions, call: (caller: Caller, target: Target) => Promise<T>): Promise<T> {
+    const aimed = async (caller: Caller): Promise<T> => {
+      const { clusterId, configuration } = seen ?? (await caller.read(STATUS, {}, options));
+      return await call(caller, { clusterId, epoch: configuration?.epoch ?? 0n });
+    };
+    return this.prove("given", aimed, ["refuses us"]);
+  }
+
+  /** Makes `call` with `proof`, and again with the secret after one of `refusals`. */
+  private async prove<T>(proof: Proof, call: (caller: Caller) => Promise<T>, refusals: readonly Refusal[]): Promise<T> {
     try {
-      return await call(this.caller, await this.target(options));
+      return await call(this.callerWith(proof));
     } catch (error) {
-      const isWrongPassword = error instanceof StoreError && hasServerCode(error, "auth-failed");
-      const other = isCallerRefused(error) && !isWrongPassword ? bySpareSecret(this.options) : undefined;
-      if (other === undefined) {
+      const isRefused = refusals.some((refusal) => refusal === refusalOf(error));
+      if (!isRefused || hasServerCode(error, "auth-failed") || !this.hasUntriedSecret(proof)) {
         throw error;
       }
-      this.spare ??= new AdminClient(other);
-      return await this.spare.operate(options, call).catch((second: unknown) => {
-        throw isHandshakeRefused(second) ? error : second; // that another cluster's secret fails says nothing
+      return await call(this.callerWith("secret")).catch((second: unknown) => {
+        // The secret may be another cluster's. That it opens no connection must not hide what the server said.
+        throw second instanceof StoreError && second.code === "connection" && second.outcome === "not-applied" ? error : second;
       });
     }
   }
 
-  private async target({ seen, ...options }: OperatorRequestOptions): Promise<Target> {
-    const { clusterId, configuration } = seen ?? (await this.status(options));
-    return { clusterId, epoch: configuration?.epoch ?? 0n };
+  private hasUntriedSecret(tried: Proof): boolean {
+    const { secret, login, spareSecret } = this.options;
+    return secret === undefined ? spareSecret?.().secret !== undefined : tried === "given" && login !== undefined;
   }
+
+  /** Tries the login once, so that its failure is not taken for that of each server. Rejects if the password is wrong. */
+  private async tryLogin({ waitsForStart }: { readonly waitsForStart: boolean }): Promise<StoreError | undefined> {
+    if (this.options.login === undefined) {
+      return undefined;
+    }
+    try {
+      await keepAlive(this.callerWith("given").read(STATUS, {}, { isBackground: !waitsForStart }));
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof StoreError) || hasServerCode(error, "auth-failed")) {
+        throw error;
+      }
+      return refusalOf(error) === "refuses us" ? undefined : error;
+    }
+  }
+
+  private callerWith(proof: Proof): Caller {
+    const caller = this.callers.getOrInsertComputed(
+      proof,
+      // A status must show a server of another cluster too, and a change names the cluster that it is for.
+      () => new Caller(this.options.endpoints, { ...optionsWith(proof, this.options), failsFast: true, follows: undefined }),
+    );
+    caller.servers.discovered([...this.members]);
+    return caller;
+  }
+}
+
+function optionsWith(proof: Proof, options: AdminOptions): CallerOptions {
+  if (proof === "given") {
+    return options;
+  }
+  const later = { ...options, login: undefined, waitForStartMs: 0 }; // the first try has waited
+  if (proof === "no login" || options.secret !== undefined) {
+    return later;
+  }
+  const { secret, readSecret } = options.spareSecret?.() ?? {};
+  return { ...later, secret, files: { ...options.files, readSecret } };
 }

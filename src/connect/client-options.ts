@@ -11,19 +11,14 @@ import { readContexts } from "./contexts.ts";
 import { DEFAULT_CLIENT_PORT, DEFAULT_DATA_DIR, endpointsOfUp, findLocalServers } from "./local-cluster.ts";
 import { type ConnectionOptions, connectionOptions, flagLookup, type Given, settingLookup } from "./options.ts";
 
-/** The connection of a command that calls the Admin service. */
-export type OperatorOptions = ConnectionOptions & AdminOptions;
-
-/** Whether a command shows the cluster's secret from the start, although --secret-file does not name it. */
-type SecretRule = (options: ConnectionOptions, flags: Flags) => boolean;
+/** What a command needs of the Admin service: a status, which any user gets; the rights of root; or the cluster's secret itself. */
+export type AdminNeed = "status" | "root" | "secret";
 
 /** The flags with which an operator says who calls. */
 const PROOF_FLAGS = ["cert", "user", "auth-jwt-token"];
 
-const NEVER: SecretRule = () => false;
-
 /** `address` is the argument of `synod client`, and stands in for --endpoints. Throws a `CliError` with status 128. */
-export async function clientOptions(flags: Flags, address?: string, showsSecret = NEVER): Promise<ConnectionOptions> {
+export async function clientOptions(flags: Flags, address?: string, need?: AdminNeed): Promise<ConnectionOptions> {
   const given = { ...flags, endpoints: address ?? flags["endpoints"] };
   const ofUp = await nearbyServers(given);
   const lookup = settingLookup(given, process.env, ofUp);
@@ -32,7 +27,7 @@ export async function clientOptions(flags: Flags, address?: string, showsSecret 
   // If the servers of `synod up` demand TLS, its user's secret gets in without any certificate.
   const lacksCertificates = options.tls !== undefined && options.files === undefined;
   const isOfUp = ofUp !== undefined && named === ofUp;
-  const usesSecret = textFlag(flags, "secretFile") !== undefined || showsSecret(options, flags) || (isOfUp && lacksCertificates);
+  const usesSecret = isSecretFirst(need, options, flags) || (isOfUp && lacksCertificates);
   const { secret, readSecret }: OperatorSecret = usesSecret ? (await secrets()).openOperatorSecret(flags, process.env) : {};
   const secured = { ...options, secret, files: { ...options.files, readSecret, warn } };
   if (options.typedEndpoints === undefined) {
@@ -42,29 +37,28 @@ export async function clientOptions(flags: Flags, address?: string, showsSecret 
   return isOfUp ? { ...secured, follows: {} } : secured;
 }
 
-/** For calls that need root or the secret. A secret that does not come first is the spare. */
-export function operatorOptions(flags: Flags): Promise<OperatorOptions> {
-  return withSpareSecret(flags, isSecretFirst);
+/** The connection of a command that calls the Admin service. A secret that does not come first is the spare of `AdminClient`. */
+export async function operatorOptions(flags: Flags, need: AdminNeed = "root"): Promise<ConnectionOptions & AdminOptions> {
+  const options = await clientOptions(flags, undefined, need);
+  if (options.secret !== undefined) {
+    return need === "secret" ? { ...options, login: undefined } : options; // a login needs a quorum
+  }
+  return { ...options, spareSecret: (await secrets()).spareSecret(flags, process.env) };
 }
 
-/** For a command that only asks for the status, which most servers tell without the secret. */
-export function statusOptions(flags: Flags): Promise<OperatorOptions> {
-  return withSpareSecret(flags, NEVER);
-}
-
-/** Flags win over variables, and both over the default file, which any server on this machine may have left. */
-function isSecretFirst({ tls, login }: ConnectionOptions, flags: Flags): boolean {
-  if (PROOF_FLAGS.some((name) => flagLookup(flags)(name)?.text)) {
+/**
+ * Whether a command shows the secret before a server has refused it. One that needs root takes the proofs in the order of
+ * docs/reference/access.md: flags, then variables, and at last the default file, which any server on this machine may have left.
+ */
+function isSecretFirst(need: AdminNeed | undefined, { tls, login }: ConnectionOptions, flags: Flags): boolean {
+  if (need === "secret" || textFlag(flags, "secretFile") !== undefined) {
+    return true;
+  }
+  if (need !== "root" || PROOF_FLAGS.some((name) => flagLookup(flags)(name)?.text)) {
     return false;
   }
   const isInVariable = ["SYNOD_SECRET", "SYNOD_SECRET_FILE"].some((name) => variable(process.env, name) !== undefined);
   return isInVariable || (tls === undefined && login === undefined);
-}
-
-async function withSpareSecret(flags: Flags, showsSecret: SecretRule): Promise<OperatorOptions> {
-  const options = await clientOptions(flags, undefined, showsSecret);
-  const { spareSecret } = await secrets();
-  return { ...options, spareSecret: options.secret === undefined ? spareSecret(flags, process.env) : undefined };
 }
 
 /** The servers of `synod up` in the working directory. A killed `up` leaves their list behind, which must not hide the current context. */

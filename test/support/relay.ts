@@ -2,12 +2,16 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 
+const TLS_HANDSHAKE = 0x16;
+
 /** Clients dial `endpoint` in place of the server's address. */
 export class Relay {
   /** Where new connections go: `host:port`. */
   address = "";
   /** The number of connections that clients have opened until now. */
   accepted = 0;
+  /** How many of them began with a handshake of TLS. */
+  handshakes = 0;
   /** Bytes from the server wait this long. Set it before clients connect, so that none overtake others. */
   delayMs = 0;
   /** The same for bytes from the client. */
@@ -77,6 +81,9 @@ export class Relay {
   private join(client: Socket, server: Socket): void {
     this.accepted++;
     this.clients.add(client);
+    client.once("data", (bytes) => {
+      this.handshakes += Number(bytes[0] === TLS_HANDSHAKE);
+    });
     client.on(
       "data",
       (bytes) => this.loses === "everything" || this.stranded.has(client) || after(this.requestDelayMs, () => server.write(bytes)),

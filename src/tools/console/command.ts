@@ -5,5 +5,5 @@ export const webConsole: Command = {
   name: "console",
   summary: "print a link to the web console, valid for 12 hours",
   needs: "admin",
-  run: async ({ flags }) => (await import("./console.ts")).runConsole(flags),
+  run: async (job) => (await import("./console.ts")).runConsole(job),
 };

@@ -4,6 +4,7 @@ import type { Caller } from "../../client/calls/caller.ts";
 import type { CallerOptions } from "../../client/calls/settings.ts";
 import type { StoreClient } from "../../client/client.ts";
 import type { AdminClient, AdminOptions } from "../../connect/admin-client.ts";
+import type { AdminNeed } from "../../connect/client-options.ts";
 import type { ConnectionOptions } from "../../connect/options.ts";
 import type { CliError } from "../../terminal/errors.ts";
 import type { Flags } from "../../terminal/flags.ts";
@@ -77,7 +78,7 @@ export type Program = {
   /** Finds the servers that a command is meant for. */
   readonly connection: (flags: Flags) => Promise<ConnectionOptions>;
   /** Opens a client of Admin, with an operator's flags or with given options. `synodctl` has none. */
-  readonly admin?: (from: Pick<Input, "flags"> | AdminOptions) => Promise<AdminClient>;
+  readonly admin?: (from: { readonly flags: Flags; readonly need?: AdminNeed | undefined } | AdminOptions) => Promise<AdminClient>;
   /** Words an expected failure for the user. Undefined for any other error. */
   readonly explain: (error: unknown) => CliError | undefined;
 };
@@ -107,8 +108,8 @@ export type Job = Input &
 /** Nothing is dialled before the first request. */
 export type StoreJob = Job & { readonly connection: ConnectionOptions; readonly caller: Caller; readonly client: StoreClient };
 
-/** `admin` may ask for a password, so a command checks its words first. */
-export type AdminJob = Job & { readonly admin: () => Promise<AdminClient> };
+/** `admin` may ask for a password, so a command checks its words first. By default it needs root. */
+export type AdminJob = Job & { readonly admin: (need?: AdminNeed) => Promise<AdminClient> };
 
 /** The commands that may follow the name of a program or group. */
 export function commandsOf(parent: Program | Group): ReadonlyArray<Command | Group> {

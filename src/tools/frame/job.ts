@@ -30,7 +30,7 @@ export async function runJob(program: Program, command: Command, input: Input): 
       case "store":
         return await runOnStore(command, job);
       case "admin":
-        return (await command.run({ ...job, admin: () => openAdmin(input) })) ?? EXIT.ok;
+        return (await command.run({ ...job, admin: (need) => openAdmin({ flags: input.flags, need }) })) ?? EXIT.ok;
       default:
         return (await command.run(job)) ?? EXIT.ok;
     }

@@ -9,8 +9,9 @@ import { membersOf, newestAt } from "../../api/operator/members.ts";
 import { parseAddress } from "../../base/address.ts";
 import { formatDuration } from "../../base/quantities.ts";
 import { StoreError } from "../../client/error.ts";
+import type { AdminClient } from "../../connect/admin-client.ts";
+import { allAnswers, waitUntil } from "../../connect/coordinator.ts";
 import { badInput, refusal } from "../../terminal/errors.ts";
-import type { Operator } from "./operator.ts";
 
 export type Arrival = {
   /** Paxos address of the new server. */
@@ -42,19 +43,19 @@ export function newAddress(view: StatusResponse, text: string): string {
 }
 
 /** Waits until the server has joined and, unless it stays an observer, votes. Throws `CliError` at the timeout. */
-export async function arrive(operator: Operator, arrival: Arrival): Promise<{ readonly member: Member; readonly slot: number }> {
+export async function arrive(admin: AdminClient, arrival: Arrival): Promise<{ readonly member: Member; readonly slot: number }> {
   const { address, waitMs, staysObserver } = arrival;
   const say = onceEach(arrival.say);
   let done: { readonly member: Member; readonly slot: number } | undefined;
   let hasAdvised = false;
   let last = "it has not joined";
-  const { isReached } = await operator.until(waitMs, async (view) => {
+  const { isReached } = await waitUntil(admin, waitMs, async (view) => {
     const listed = newestAt(view, address);
     const member = listed?.kind === "unstarted" ? undefined : listed;
     if (member === undefined || (member.kind === "voter" && !member.live)) {
       if (member === undefined && !hasAdvised) {
         hasAdvised = true;
-        const all = withAllRestrictions(view, await operator.answers());
+        const all = withAllRestrictions(view, await allAnswers(admin));
         say(`${address} is not a member yet. On its machine, run:\n  ${joinCommand(all, address, staysObserver)}\n${joinNeeds(all)}`);
       }
       last = member === undefined ? "it has not joined" : `it is server ${member.replicaId}, and does not answer`;
@@ -72,7 +73,7 @@ export async function arrive(operator: Operator, arrival: Arrival): Promise<{ re
       return member.live && member.lag === 0n;
     }
     try {
-      done = { member, slot: await operator.change({ kind: "promote", replica: Number(member.replicaId) }) };
+      done = { member, slot: await admin.changeMembers({ kind: "promote", replica: Number(member.replicaId) }, { seen: view }) };
       return true;
     } catch (error) {
       if (!(error instanceof StoreError) || (error.code !== "refused" && error.code !== "unavailable")) {

@@ -15,7 +15,7 @@ docs/operate/members.md has examples.
 `;
 
 const waitFlag = (usual: string): Terms => ({ "--wait <duration>": `how long to wait until the change is complete (default ${usual})` });
-const CHANGE = { formats: ["simple", "json"], needs: "admin" } as const;
+const CHANGE = { formats: ["simple", "json"] };
 const ONE_MEMBER = { ...CHANGE, args: { "<member>": "its id or address" }, flags: waitFlag("30s") };
 
 export const member: Group = {
@@ -28,7 +28,7 @@ export const member: Group = {
       summary: "show the members: voters, observers (such as etcd's learners), and missing servers",
       formats: ["table", "simple", "json"],
       needs: "admin",
-      run: async ({ flags }) => (await import("./member.ts")).runMemberList(flags),
+      run: async (job) => (await import("./member.ts")).runMemberList(job),
     },
     {
       ...CHANGE,
@@ -36,26 +36,30 @@ export const member: Group = {
       summary: "add a server: print its start command, then wait until it votes",
       args: { "[address]": "address of the new server (my_paxos); without it, only print the start command" },
       flags: { "--observer": "add it as an observer, without a vote", ...waitFlag("10m") },
-      run: async ({ args: [address], flags }) => (await import("./member.ts")).runMemberAdd(address, flags),
+      needs: "admin",
+      run: async (job) => (await import("./member.ts")).runMemberAdd(job),
     },
     {
       ...ONE_MEMBER,
       name: "remove",
       summary: "remove a server for good; its process ends",
-      run: async ({ args: [name = ""], flags }) => (await import("./member.ts")).runMemberChange("remove", name, flags),
+      needs: "admin",
+      run: async (job) => (await import("./member.ts")).runMemberChange(job, "remove"),
     },
     {
       ...ONE_MEMBER,
       name: "promote",
       summary: "give an observer a vote",
-      run: async ({ args: [name = ""], flags }) => (await import("./member.ts")).runMemberChange("promote", name, flags),
+      needs: "admin",
+      run: async (job) => (await import("./member.ts")).runMemberChange(job, "promote"),
     },
     {
       ...ONE_MEMBER,
       name: "update",
       summary: "give a member a new address; then start its server there",
       args: { ...ONE_MEMBER.args, "<address>": "its new address (my_paxos)" },
-      run: async ({ args: [name = "", address = ""], flags }) => (await import("./member.ts")).runMemberUpdate(name, address, flags),
+      needs: "admin",
+      run: async (job) => (await import("./member.ts")).runMemberUpdate(job),
     },
     {
       ...CHANGE,
@@ -63,7 +67,8 @@ export const member: Group = {
       summary: "add a new server, wait until it votes, then remove the old one",
       args: { "<old>": "the member to remove", "<new>": "address of the new server (my_paxos)" },
       flags: waitFlag("10m"),
-      run: async ({ args: [old = "", fresh = ""], flags }) => (await import("./member.ts")).runMemberReplace(old, fresh, flags),
+      needs: "admin",
+      run: async (job) => (await import("./member.ts")).runMemberReplace(job),
     },
   ],
 };
@@ -73,5 +78,6 @@ export const handover: Command = {
   name: "handover",
   summary: "make another server the coordinator (the leader)",
   args: { "[member]": "its id or address (default: the most up-to-date voter)" },
-  run: async ({ args: [name], flags }) => (await import("./member.ts")).runHandover(name, flags),
+  needs: "admin",
+  run: async (job) => (await import("./member.ts")).runHandover(job),
 };

@@ -6,97 +6,90 @@
 import type { StatusResponse } from "../../api/gen/admin_pb.ts";
 import { joinCommand, joinNeeds, withAllRestrictions } from "../../api/operator/join-command.ts";
 import { describeMember, membersOf, newestAt } from "../../api/operator/members.ts";
-import { StoreError } from "../../client/error.ts";
-import type { MemberChange } from "../../connect/admin-client.ts";
-import { operatorOptions, statusOptions } from "../../connect/client-options.ts";
+import type { AdminClient, MemberChange } from "../../connect/admin-client.ts";
+import { allAnswers, findCoordinator, waitUntilSettled } from "../../connect/coordinator.ts";
 import { asTyped } from "../../terminal/as-typed.ts";
-import { badInput, CliError, EXIT } from "../../terminal/errors.ts";
+import { badInput, EXIT } from "../../terminal/errors.ts";
 import { type Flags, isSet, parseTimeout, textFlag } from "../../terminal/flags.ts";
-import { painter } from "../../terminal/output/table.ts";
+import { note, print } from "../../terminal/output/print.ts";
+import { stdoutPainter } from "../../terminal/output/screen.ts";
+import type { AdminJob } from "../frame/command.ts";
 import { arrive, newAddress } from "./arrive.ts";
-import { etcdIdOf, findMember, idOf, isIdentity, isNobody, noMember } from "./names.ts";
-import { Operator } from "./operator.ts";
+import { findMember, idOf, isIdentity, isNobody, noMember } from "./names.ts";
 import { type MembersFormat, renderChange, renderMembers } from "./view.ts";
 
 /** How long to wait until a change is settled, and until a new server has copied the data and votes. Milliseconds. */
 const SETTLE_MS = 30_000;
 const ARRIVE_MS = 600_000;
 
+/** A change under way. `view` is the status that it is based on, and `self` the server that was asked. */
+type Changing = {
+  readonly admin: AdminClient;
+  readonly view: StatusResponse;
+  readonly self: bigint;
+  readonly waitMs: number;
+  readonly format: MembersFormat;
+};
+
 /** Prints the members as the coordinator knows them. The status is 5 if the cluster is blocked. */
-export async function runMemberList(flags: Flags): Promise<number> {
-  using operator = new Operator(await statusOptions(flags));
-  const view = await operator.view();
-  process.stdout.write(asTyped(renderMembers(view, formatOf(flags), painter(process.stdout, process.env))));
+export async function runMemberList(job: AdminJob): Promise<number> {
+  const { view } = await findCoordinator(await job.admin("status"));
+  await print(renderMembers(view, formatOf(job.flags), stdoutPainter()));
   return view.blocked === "" ? EXIT.ok : EXIT.unhealthy;
 }
 
-export async function runMemberChange(kind: "remove" | "promote", name: string, flags: Flags): Promise<number> {
-  const waitMs = waitOf(flags, SETTLE_MS);
-  using operator = await operatorOf(flags);
-  const view = await operator.view();
-  const replica = idOf(view, name, await operator.self());
+export async function runMemberChange(job: AdminJob, kind: "remove" | "promote"): Promise<number> {
+  const [name = ""] = job.args;
+  const changing = await begin(job, SETTLE_MS);
+  const { view, self } = changing;
+  const replica = idOf(view, name, self);
   const member = membersOf(view).find(({ replicaId }) => replicaId === BigInt(replica));
   const who = member === undefined ? String(replica) : describeMember(member);
   const [done, wasSo] = kind === "remove" ? [`removed ${who}`, `${who} is not a member`] : [`${who} votes`, `${who} votes already`];
-  return change(operator, flags, { change: { kind, replica }, done, wasSo, waitMs });
+  return change(changing, { kind, replica }, { done, wasSo });
 }
 
 /** Tells the cluster a member's new address. */
-export async function runMemberUpdate(name: string, text: string, flags: Flags): Promise<number> {
-  const waitMs = waitOf(flags, SETTLE_MS);
-  using operator = await operatorOf(flags);
-  const view = await operator.view();
-  const replica = idOf(view, name, await operator.self());
-  const address = newAddress(view, text);
+export async function runMemberUpdate(job: AdminJob): Promise<number> {
+  const [name = "", text = ""] = job.args;
+  const changing = await begin(job, SETTLE_MS);
+  const replica = idOf(changing.view, name, changing.self);
+  const address = newAddress(changing.view, text);
   const done = `server ${replica} is listed at ${address}; start it with that my_paxos`;
-  try {
-    return await change(operator, flags, { change: { kind: "move", replica, address }, done, wasSo: done, waitMs });
-  } catch (error) {
-    // The id and the address are checked, so only a server that does not know this change calls it invalid.
-    if (!(error instanceof StoreError && error.code === "invalid-argument")) {
-      throw error;
-    }
-    const words = `member update ${etcdIdOf(view, replica).toString(16)} --peer-urls http://${address} --endpoints ${error.endpoint}`;
-    throw new CliError(`${error.endpoint} runs a release before 0.8.0, which lacks this command`, {
-      exitCode: EXIT.serverError,
-      hint: `synodctl ${words}\nwith synodctl of the package synod-client, or etcd's etcdctl; or upgrade the servers first`,
-      cause: error,
-    });
-  }
+  return change(changing, { kind: "move", replica, address }, { done });
 }
 
 /** Waits for a new server and makes it a voter; without an address it says how to start one. */
-export async function runMemberAdd(text: string | undefined, flags: Flags): Promise<number> {
-  const waitMs = waitOf(flags, ARRIVE_MS);
-  using operator = await operatorOf(flags);
-  const view = await operator.view();
-  const staysObserver = isSet(flags, "observer");
+export async function runMemberAdd(job: AdminJob): Promise<number> {
+  const [text] = job.args;
+  const changing = await begin(job, ARRIVE_MS);
+  const { admin, view, waitMs } = changing;
+  const staysObserver = isSet(job.flags, "observer");
   if (text === undefined) {
-    const all = withAllRestrictions(view, await operator.answers());
-    process.stdout.write(asTyped(`${joinCommand(all, undefined, staysObserver)}\n`));
+    const all = withAllRestrictions(view, await allAnswers(admin));
+    await print([asTyped(joinCommand(all, undefined, staysObserver))]);
     say(joinNeeds(all));
     return EXIT.ok;
   }
   const address = newAddress(view, text);
-  const { member, slot } = await arrive(operator, { address, staysObserver, waitMs, say });
+  const { member, slot } = await arrive(admin, { address, staysObserver, waitMs, say });
   const done = `${describeMember(member)} ${staysObserver && member.kind !== "voter" ? "has caught up, and observes" : "votes"}`;
-  return report(operator, flags, { done, slot, waitMs });
+  return report(changing, done, slot);
 }
 
 /** The new server votes before the old one is removed, so the cluster tolerates as many failures throughout. */
-export async function runMemberReplace(oldName: string, newText: string, flags: Flags): Promise<number> {
-  const waitMs = waitOf(flags, ARRIVE_MS);
-  using operator = await operatorOf(flags);
-  const view = await operator.view();
+export async function runMemberReplace(job: AdminJob): Promise<number> {
+  const [oldName = "", newText = ""] = job.args;
+  const changing = await begin(job, ARRIVE_MS);
+  const { admin, view, self, waitMs } = changing;
   const address = newAddress(view, newText);
-  const self = await operator.self();
   const successor = newestAt(view, address);
   if (successor?.kind === "voter" && isNobody(view, oldName, self)) {
-    const wasSo = `${describeMember(successor)} votes already, and ${oldName} is not a member`;
+    const done = `${describeMember(successor)} votes already, and ${oldName} is not a member`;
     // The coordinator can tell a removed id from a mistyped one. It keeps no such record of addresses.
     return isIdentity(oldName)
-      ? change(operator, flags, { change: { kind: "remove", replica: idOf(view, oldName, self) }, done: wasSo, wasSo, waitMs })
-      : report(operator, flags, { done: wasSo, slot: 0, waitMs });
+      ? change(changing, { kind: "remove", replica: idOf(view, oldName, self) }, { done })
+      : report(changing, done, 0);
   }
   const old = findMember(view, oldName, self);
   if (old === undefined) {
@@ -108,61 +101,67 @@ export async function runMemberReplace(oldName: string, newText: string, flags: 
       "synod member replace OLD NEW; a server whose disk was lost comes back by itself, under a new id",
     );
   }
-  const { member } = await arrive(operator, { address, staysObserver: false, waitMs, say });
-  await operator.settled(0, waitMs);
-  return change(operator, flags, {
-    change: { kind: "remove", replica: Number(old.replicaId) },
-    done: `${describeMember(member)} replaces ${describeMember(old)}`,
-    wasSo: `${describeMember(member)} votes, and ${describeMember(old)} is not a member`,
-    waitMs,
-  });
+  const { member } = await arrive(admin, { address, staysObserver: false, waitMs, say });
+  const promoted = await waitUntilSettled(admin, 0, waitMs);
+  const done = `${describeMember(member)} replaces ${describeMember(old)}`;
+  const wasSo = `${describeMember(member)} votes, and ${describeMember(old)} is not a member`;
+  return change({ ...changing, view: promoted.view }, { kind: "remove", replica: Number(old.replicaId) }, { done, wasSo });
 }
 
 /** Lets another voter coordinate. */
-export async function runHandover(name: string | undefined, flags: Flags): Promise<number> {
-  using operator = await operatorOf(flags);
-  const view = await operator.view();
-  const successor = name === undefined ? undefined : await addressOf(operator, view, name);
-  const coordinator = await operator.handover(successor);
-  process.stderr.write(priorityNote(view, coordinator));
-  process.stdout.write(formatOf(flags) === "json" ? `${JSON.stringify({ result: "OK", coordinator })}\n` : `${coordinator} coordinates\n`);
-  return EXIT.ok;
+export async function runHandover(job: AdminJob): Promise<void> {
+  const [name] = job.args;
+  const admin = await job.admin();
+  const { view, self } = await findCoordinator(admin);
+  const coordinator = await admin.handover(name === undefined ? undefined : addressOf(view, name, self), { seen: view });
+  notePriority(view, coordinator);
+  await job.show({ simple: () => [`${coordinator} coordinates`], json: () => ({ result: "OK", coordinator }) });
 }
 
 /** Says for how long a coordinator stays although another has a higher priority. `before`: the view before the handover. */
-function priorityNote(before: StatusResponse, chosen: string): string {
+function notePriority(before: StatusResponse, chosen: string): void {
   const priorityAt = (address: string): number => newestAt(before, address)?.coordinatorPriority ?? 0;
-  if (priorityAt(before.coordinator) > priorityAt(chosen)) {
-    return `${chosen} has a lower coordinator_priority. It stays for 5 minutes, or until ${before.coordinator} stops.\n`;
-  }
   const preferred = membersOf(before).find(({ coordinatorPriority }) => coordinatorPriority > priorityAt(chosen));
-  return preferred === undefined ? "" : `${preferred.paxosAddress} has a higher coordinator_priority, and will take over when it is due.\n`;
+  if (priorityAt(before.coordinator) > priorityAt(chosen)) {
+    note(`${chosen} has a lower coordinator_priority. It stays for 5 minutes, or until ${before.coordinator} stops.`);
+  } else if (preferred !== undefined) {
+    note(`${preferred.paxosAddress} has a higher coordinator_priority, and will take over when it is due.`);
+  }
 }
 
-async function addressOf(operator: Operator, view: StatusResponse, name: string): Promise<string> {
-  const member = findMember(view, name, await operator.self());
+function addressOf(view: StatusResponse, name: string, self: bigint): string {
+  const member = findMember(view, name, self);
   if (member === undefined) {
     throw noMember(view, name, "synod member list");
   }
   return member.paxosAddress;
 }
 
-type Wanted = { readonly change: MemberChange; readonly done: string; readonly wasSo: string; readonly waitMs: number };
-type Done = { readonly done: string; readonly slot: number; readonly waitMs: number };
+async function begin(job: AdminJob, usualWaitMs: number): Promise<Changing> {
+  const waitMs = parseTimeout(textFlag(job.flags, "wait") ?? `${usualWaitMs}ms`, "--wait", usualWaitMs);
+  const admin = await job.admin();
+  return { admin, waitMs, format: formatOf(job.flags), ...(await findCoordinator(admin)) };
+}
 
-async function change(operator: Operator, flags: Flags, wanted: Wanted): Promise<number> {
-  const slot = await operator.change(wanted.change);
-  return report(operator, flags, { done: slot === 0 ? wanted.wasSo : wanted.done, slot, waitMs: wanted.waitMs });
+/** `wasSo` is reported in place of `done` if nothing had to change. */
+async function change(
+  changing: Changing,
+  wanted: MemberChange,
+  texts: { readonly done: string; readonly wasSo?: string },
+): Promise<number> {
+  const { done, wasSo = done } = texts;
+  const slot = await changing.admin.changeMembers(wanted, { seen: changing.view });
+  return report(changing, slot === 0 ? wasSo : done, slot);
 }
 
 /** Reports a change once it is settled. Before that, a power loss of all servers could leave voters that do not know it. */
-async function report(operator: Operator, flags: Flags, { done, slot, waitMs }: Done): Promise<number> {
-  const { isSettled, view } = await operator.settled(slot, waitMs);
-  process.stdout.write(asTyped(renderChange({ text: done, slot, settled: isSettled, view }, formatOf(flags))));
-  if (!isSettled) {
-    process.stderr.write(asTyped(`${unsettledText(view, slot)}\n`));
+async function report({ admin, waitMs, format }: Changing, text: string, slot: number): Promise<number> {
+  const { isReached: settled, view } = await waitUntilSettled(admin, slot, waitMs);
+  await print([asTyped(renderChange({ text, slot, settled, view }, format))]);
+  if (!settled) {
+    say(unsettledText(view, slot));
   }
-  return isSettled ? EXIT.ok : EXIT.unhealthy;
+  return settled ? EXIT.ok : EXIT.unhealthy;
 }
 
 function unsettledText(view: StatusResponse, slot: number): string {
@@ -171,15 +170,7 @@ function unsettledText(view: StatusResponse, slot: number): string {
 }
 
 function say(line: string): void {
-  process.stderr.write(asTyped(`${line}\n`));
-}
-
-async function operatorOf(flags: Flags): Promise<Operator> {
-  return new Operator(await operatorOptions(flags));
-}
-
-function waitOf(flags: Flags, usualMs: number): number {
-  return parseTimeout(textFlag(flags, "wait") ?? `${usualMs}ms`, "--wait", usualMs);
+  note(asTyped(line));
 }
 
 function formatOf(flags: Flags): MembersFormat {

@@ -7,12 +7,15 @@ import { memberIdOf } from "../../api/etcd/header.ts";
 import { type MemberSchema, StatusResponseSchema } from "../../api/gen/admin_pb.ts";
 import { joinCommand } from "../../api/operator/join-command.ts";
 import { FakeFailure, startFakeServer } from "../../client/testing/fake-server.ts";
+import { AdminClient } from "../../connect/admin-client.ts";
+import { waitUntilSettled } from "../../connect/coordinator.ts";
 import { clusterId, replicaId } from "../../paxos/terms/ids.ts";
 import { CliError } from "../../terminal/errors.ts";
+import { bytesFor } from "../../terminal/output/print.ts";
+import { textOf } from "../../terminal/output/text.ts";
 import { arrive, newAddress } from "./arrive.ts";
 import { findMember, idOf, isNobody } from "./names.ts";
-import { Operator } from "./operator.ts";
-import { renderChange, renderMembers } from "./view.ts";
+import { type MembersFormat, renderChange, renderMembers } from "./view.ts";
 
 type MemberInit = MessageInitShape<typeof MemberSchema>;
 
@@ -141,8 +144,12 @@ test("the command for a new machine names live members, and keeps the distance b
 test("members as a table, as lines and as JSON", () => {
   const voters = [1n, 2n, 3n].map((replicaId) => ({ replicaId, live: replicaId !== 3n }));
   const view = viewOf(MEMBERS, { blocked: "Start 10.0.0.3:9000.", voters });
+  const printed = (format: MembersFormat): string =>
+    renderMembers(view, format, (text) => text)
+      .map((line) => textOf(bytesFor({}, line)))
+      .join("\n");
   assert.equal(
-    renderMembers(view, "table", (text) => text),
+    printed("table"),
     [
       "ID  PAXOS          CLIENT         KIND      ANSWERS  LAG  NOTE",
       " 1  10.0.0.1:9000  10.0.0.1:8000  voter     yes        0",
@@ -152,11 +159,10 @@ test("members as a table, as lines and as JSON", () => {
       "",
       "Voters: 1, 2, 3.",
       "Start 10.0.0.3:9000.",
-      "",
     ].join("\n"),
   );
-  assert.equal(renderMembers(view, "simple", (text) => text).split("\n")[1], "2, 10.0.0.2:9000, 10.0.0.2:8000, voter, yes, 0, ");
-  const json = JSON.parse(renderMembers(view, "json", (text) => text));
+  assert.equal(printed("simple").split("\n")[1], "2, 10.0.0.2:9000, 10.0.0.2:8000, voter, yes, 0, ");
+  const json = JSON.parse(printed("json"));
   assert.deepEqual([json.epoch, json.slot, json.tieBreak, json.settled, json.members.length], [2, 12, 1, true, 4]);
   const done = JSON.parse(renderChange({ text: "removed 4", slot: 12, settled: false, view }, "json"));
   assert.deepEqual([done.result, done.slot, done.settled, done.members[3].lag], ["OK", 12, false, 40]);
@@ -165,14 +171,14 @@ test("members as a table, as lines and as JSON", () => {
 const CLIENT_TIMES = { timeoutMs: 2000, dialTimeoutMs: 500 };
 
 test("a server that never comes is told after the wait, with what to do", async () => {
-  const fake = await startFakeServer({ status: () => viewOf(MEMBERS) });
-  const operator = new Operator({ endpoints: [fake.endpoint], ...CLIENT_TIMES });
+  const fake = await startFakeServer({ status: () => viewOf([member(1, { clientAddress: "" })]) });
+  const admin = new AdminClient({ endpoints: [fake.endpoint], ...CLIENT_TIMES });
   cleanups.push(
     () => fake.kill(),
-    () => operator[Symbol.dispose](),
+    () => admin.close(),
   );
   const said: string[] = [];
-  const waiting = arrive(operator, { address: "10.0.0.4:9000", waitMs: 500, staysObserver: false, say: (line) => said.push(line) });
+  const waiting = arrive(admin, { address: "10.0.0.4:9000", waitMs: 500, staysObserver: false, say: (line) => said.push(line) });
   await assert.rejects(waiting, /10.0.0.4:9000 has not arrived within 500 ms: it has not joined/);
   assert.equal(said.length, 1, "what to type is said once");
   assert.match(said[0] ?? "", /On its machine, run:\n {2}synod server --join .* --my-paxos 10.0.0.4:9000/);
@@ -191,13 +197,13 @@ test("a new server is promoted again and again until it has caught up", async ()
       return { slot: 21n };
     },
   });
-  const operator = new Operator({ endpoints: [fake.endpoint], ...CLIENT_TIMES });
+  const admin = new AdminClient({ endpoints: [fake.endpoint], ...CLIENT_TIMES });
   cleanups.push(
     () => fake.kill(),
-    () => operator[Symbol.dispose](),
+    () => admin.close(),
   );
   const said: string[] = [];
-  const { member: arrived, slot } = await arrive(operator, {
+  const { member: arrived, slot } = await arrive(admin, {
     address: "10.0.0.4:9000",
     waitMs: 10_000,
     staysObserver: false,
@@ -213,13 +219,13 @@ test("a change that is not settled in time is told so, not taken for settled", a
     status: () =>
       viewOf([member(1, { clientAddress: "" })], { configuration: { epoch: 3n, slot: 20n, settled: isSettled, unsettled: [2n] } }),
   });
-  const operator = new Operator({ endpoints: [fake.endpoint], ...CLIENT_TIMES });
+  const admin = new AdminClient({ endpoints: [fake.endpoint], ...CLIENT_TIMES });
   cleanups.push(
     () => fake.kill(),
-    () => operator[Symbol.dispose](),
+    () => admin.close(),
   );
-  assert.equal((await operator.settled(20, 300)).isSettled, false);
+  assert.equal((await waitUntilSettled(admin, 20, 300)).isReached, false);
   isSettled = true;
-  assert.equal((await operator.settled(21, 300)).isSettled, false, "the slot of the change is not decided there yet");
-  assert.equal((await operator.settled(20, 300)).isSettled, true);
+  assert.equal((await waitUntilSettled(admin, 21, 300)).isReached, false, "the slot of the change is not decided there yet");
+  assert.equal((await waitUntilSettled(admin, 20, 300)).isReached, true);
 });

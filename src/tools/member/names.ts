@@ -69,14 +69,9 @@ export function idOf(view: StatusResponse, name: string, self: bigint): number {
   return Number(id);
 }
 
-/** The id of a replica in etcd's API. */
-export function etcdIdOf({ clusterId }: StatusResponse, replica: number): bigint {
-  return memberIdOf(clusterIdOf(BigInt(`0x0${clusterId}`)), replicaIdOf(replica));
-}
-
-/** As etcdctl prints it: hexadecimal in tables, decimal in JSON. */
-function etcdIdsOf(view: StatusResponse, member: Member): readonly string[] {
-  const id = etcdIdOf(view, Number(member.replicaId));
+/** A member's id in etcd's API, as etcdctl prints it: hexadecimal in tables, decimal in JSON. */
+function etcdIdsOf({ clusterId }: StatusResponse, member: Member): readonly string[] {
+  const id = memberIdOf(clusterIdOf(BigInt(`0x0${clusterId}`)), replicaIdOf(Number(member.replicaId)));
   return [id.toString(16), id.toString(10)];
 }
 

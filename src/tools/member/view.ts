@@ -2,32 +2,36 @@
 
 import type { Member, StatusResponse } from "../../api/gen/admin_pb.ts";
 import { configurationLine, memberNote, membersOf } from "../../api/operator/members.ts";
+import { asTyped } from "../../terminal/as-typed.ts";
+import type { Line } from "../../terminal/output/print.ts";
 import { type Paint, renderTable } from "../../terminal/output/table.ts";
+import { harmless } from "../../terminal/output/text.ts";
 
 export type MembersFormat = "table" | "simple" | "json";
 
 /** The members as one server knows them. */
-export function renderMembers(view: StatusResponse, format: MembersFormat, paint: Paint): string {
+export function renderMembers(view: StatusResponse, format: MembersFormat, paint: Paint): readonly Line[] {
   const { configuration } = view;
+  const blocked = asTyped(view.blocked);
   if (format === "json") {
-    return `${JSON.stringify({
+    const json = JSON.stringify({
       epoch: Number(configuration?.epoch ?? 0n),
       slot: Number(configuration?.slot ?? 0n),
       tieBreak: Number(configuration?.tieBreak ?? 0n),
       settled: configuration?.settled ?? null,
       level: view.level,
       quorum: view.quorum,
-      blocked: view.blocked,
+      blocked,
       members: membersOf(view).map(memberJson),
-    })}\n`;
+    });
+    return [json];
   }
   const rows = membersOf(view).map((member) => row(view, member));
   if (format === "simple") {
-    return rows.map((cells) => `${cells.join(", ")}\n`).join("");
+    return rows.map((cells) => cells.join(", "));
   }
   const table = renderTable(["ID", "PAXOS", "CLIENT", "KIND", "ANSWERS", "LAG", "NOTE"], rows, [0, 5]);
-  const blocked = view.blocked === "" ? "" : `${paint(view.blocked, "red")}\n`;
-  return `${table}\n${configurationLine(view)}\n${blocked}`;
+  return [table, asTyped(configurationLine(view)), ...(blocked === "" ? [] : [{ painted: paint(harmless(blocked), "red") }])];
 }
 
 /** The output of a completed change: its description and the resulting voters. */
@@ -36,10 +40,10 @@ export function renderChange(
   format: MembersFormat,
 ): string {
   if (format !== "json") {
-    return `${done.text}\n${configurationLine(done.view)}\n`;
+    return `${done.text}\n${configurationLine(done.view)}`;
   }
   const members = membersOf(done.view).map(memberJson);
-  return `${JSON.stringify({ result: "OK", text: done.text, slot: done.slot, settled: done.settled, members })}\n`;
+  return JSON.stringify({ result: "OK", text: done.text, slot: done.slot, settled: done.settled, members });
 }
 
 function row(view: StatusResponse, member: Member): string[] {
@@ -51,7 +55,7 @@ function row(view: StatusResponse, member: Member): string[] {
     member.kind,
     member.live ? "yes" : "no",
     lag,
-    memberNote(view, member),
+    asTyped(memberNote(view, member)),
   ];
 }
 

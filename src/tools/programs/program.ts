@@ -50,7 +50,7 @@ export const SYNOD: Program = {
   explain: (error) => explainFiles(error) ?? STORE_PROGRAM.explain(error),
   async admin(from) {
     const { AdminClient } = await import("../../connect/admin-client.ts");
-    return new AdminClient("flags" in from ? await operatorOptions(from.flags) : from);
+    return new AdminClient("flags" in from ? await operatorOptions(from.flags, from.need) : from);
   },
   sections: {
     "A cluster on this machine": [up, down],

@@ -22,5 +22,5 @@ export const status: Command = {
   notes: STATUS_HELP,
   formats: ["table", "simple", "json"],
   needs: "admin",
-  run: async ({ flags }) => (await import("./status.ts")).runStatus(flags),
+  run: async (job) => (await import("./status.ts")).runStatus(job),
 };

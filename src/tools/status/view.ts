@@ -10,6 +10,7 @@ import { explain, type Verdict } from "../../api/operator/verdict.ts";
 import { formatBytes, formatDuration } from "../../base/quantities.ts";
 import { asTyped } from "../../terminal/as-typed.ts";
 import { type Paint, renderTable, width } from "../../terminal/output/table.ts";
+import { harmless } from "../../terminal/output/text.ts";
 
 export type StatusView = {
   readonly format: "table" | "simple" | "json";
@@ -18,7 +19,7 @@ export type StatusView = {
   readonly paint: Paint;
 };
 
-type Cell = { readonly heading: string; readonly text: string };
+type Cell = { readonly heading: string; readonly text: string; readonly style?: Parameters<Paint>[1] | undefined };
 
 const NOTHING = "-";
 const WHO: ReadonlySet<string> = new Set(["ID", "ENDPOINT", "PAXOS", "ROLE", "BALLOT", "COORDINATOR"]);
@@ -33,7 +34,7 @@ export function renderStatus(rows: readonly ServerRow[], health: Health, view: S
       return rows
         .map(
           (row) =>
-            `${cells(row, plainPaint)
+            `${cells(row)
               .filter((cell) => cell.heading !== "VERSION") // scripts count on the fields of these lines
               .map((cell) => cell.text)
               .join(", ")}\n`,
@@ -45,7 +46,7 @@ export function renderStatus(rows: readonly ServerRow[], health: Health, view: S
 }
 
 function renderPeople(rows: readonly ServerRow[], health: Health, view: StatusView): string {
-  const table = rows.map((row) => cells(row, view.paint));
+  const table = rows.map((row) => cells(row).map((cell) => painted(cell, view.paint)));
   const whole = tableOf(table, () => true);
   // Two tables of half the width: identities above, states below.
   const halves = `${tableOf(table, (heading) => WHO.has(heading))}\n${tableOf(table, (heading) => heading === "ID" || !WHO.has(heading))}`;
@@ -56,8 +57,13 @@ function renderPeople(rows: readonly ServerRow[], health: Health, view: StatusVi
   const verdict = explain(rows);
   const adviceLines = advice(verdict, rows, health);
   const others = health.notes.filter((note) => adviceLines.length === 0 || note !== verdict.remedy);
-  const notes = [...adviceLines, ...health.members, ...others].map((note) => `  ${asTyped(note)}\n`).join("");
-  return `${body}\n${view.paint(health.summary, style)}\n${notes}`;
+  const notes = [...adviceLines, ...health.members, ...others].map((note) => `  ${harmless(asTyped(note))}\n`).join("");
+  return `${body}\n${view.paint(harmless(health.summary), style)}\n${notes}`;
+}
+
+/** Servers chose these texts, so they must bring no colours of their own. */
+function painted({ heading, text, style }: Cell, paint: Paint): Cell {
+  return { heading, text: style === undefined ? harmless(text) : paint(harmless(text), style) };
 }
 
 const URGENCY = { none: "", later: "Not urgent. ", now: "Urgent. " } as const;
@@ -83,22 +89,15 @@ function block(row: readonly Cell[]): string {
 }
 
 /** The columns, in the order in which a person reads them. */
-function cells(row: ServerRow, paint: Paint): readonly Cell[] {
+function cells(row: ServerRow): readonly Cell[] {
   const { status } = row;
   const show = (text: (answer: StatusResponse) => string): string => (status === undefined ? NOTHING : text(status) || NOTHING);
-  const coordinates = status?.role === "coordinator";
-  const role =
-    status === undefined
-      ? paint(row.refusal ?? "no answer", row.refusal === undefined ? "red" : "yellow")
-      : coordinates
-        ? paint(status.role, "bold")
-        : status.role;
   const ids = idsByAddress(row);
   return [
     { heading: "ID", text: row.replicaId === 0 ? NOTHING : String(row.replicaId) },
     { heading: "ENDPOINT", text: row.endpoint || NOTHING },
     { heading: "PAXOS", text: row.paxosAddress || NOTHING },
-    { heading: "ROLE", text: role },
+    { heading: "ROLE", ...roleOf(row) },
     { heading: "BALLOT", text: show((answer) => answer.ballot) },
     { heading: "COORDINATOR", text: show((answer) => answer.coordinator) },
     { heading: "DECIDED", text: show((answer) => String(answer.decidedSlot)) },
@@ -111,6 +110,13 @@ function cells(row: ServerRow, paint: Paint): readonly Cell[] {
     { heading: "UPTIME", text: show((answer) => formatDuration(Number(answer.uptimeMs))) },
     { heading: "VERSION", text: show((answer) => answer.version) },
   ];
+}
+
+function roleOf({ status, refusal }: ServerRow): Omit<Cell, "heading"> {
+  if (status === undefined) {
+    return refusal === undefined ? { text: "no answer", style: "red" } : { text: refusal, style: "yellow" };
+  }
+  return { text: status.role, style: status.role === "coordinator" ? "bold" : undefined };
 }
 
 /** Replica ids by address. A list of ids fits into a column; a list of addresses does not. */
@@ -152,8 +158,4 @@ function renderJson(rows: readonly ServerRow[], health: Health): string {
     return key === "$typeName" || key === "$unknown" ? undefined : value;
   };
   return `${JSON.stringify({ state: health.state, summary: health.summary, members: health.members, notes: health.notes, servers }, plain, 2)}\n`;
-}
-
-function plainPaint(text: string): string {
-  return text;
 }

@@ -12,7 +12,7 @@ export const upgrade: Group = {
       needs: "admin",
       formats: ["simple", "json"],
       summary: "raise the cluster's level: new features work, and the earlier release can no longer be started",
-      run: async ({ flags, program }) => (await import("./upgrade.ts")).runUpgradeFinish(flags, program.version()),
+      run: async (job) => (await import("./upgrade.ts")).runUpgradeFinish(job),
     },
   ],
 };

@@ -2,21 +2,19 @@
 
 import { upgradeTarget } from "../../api/operator/levels.ts";
 import { LEVEL_MAX } from "../../base/levels.ts";
-import { operatorOptions } from "../../connect/client-options.ts";
+import { allAnswers, findCoordinator, waitUntilSettled } from "../../connect/coordinator.ts";
 import { EXIT, refusal } from "../../terminal/errors.ts";
-import { type Flags, textFlag } from "../../terminal/flags.ts";
-import { Operator } from "../member/operator.ts";
+import type { AdminJob } from "../frame/command.ts";
 
 /** How long to wait until the voters have the new level on disk. Milliseconds. */
 const SETTLE_MS = 30_000;
 
-/** `ownVersion` is that of this command. */
-export async function runUpgradeFinish(flags: Flags, ownVersion: string): Promise<number> {
-  using operator = new Operator(await operatorOptions(flags));
-  const view = await operator.view();
-  const answers = await operator.answers();
+export async function runUpgradeFinish(job: AdminJob): Promise<number> {
+  const admin = await job.admin();
+  const { view } = await findCoordinator(admin);
+  const answers = await allAnswers(admin);
   // The servers may run another release than this command.
-  const target = upgradeTarget(answers) ?? { levelMax: LEVEL_MAX, version: ownVersion };
+  const target = upgradeTarget(answers) ?? { levelMax: LEVEL_MAX, version: job.program.version() };
   const old = answers.filter(({ levelMax }) => levelMax < target.levelMax);
   if (old.length > 0) {
     // Such a server would not understand the request.
@@ -26,12 +24,12 @@ export async function runUpgradeFinish(flags: Flags, ownVersion: string): Promis
       `restarting each with Synod ${target.version} or later, one at a time`,
     );
   }
-  const slot = view.level >= target.levelMax ? 0 : await operator.change({ kind: "raiseLevel", level: target.levelMax });
-  const { isSettled, view: after } = await operator.settled(slot, SETTLE_MS);
+  const change = { kind: "raiseLevel", level: target.levelMax } as const;
+  const slot = view.level >= change.level ? 0 : await admin.changeMembers(change, { seen: view });
+  const { isReached: settled, view: after } = await waitUntilSettled(admin, slot, SETTLE_MS);
   const level = Math.max(after.level, target.levelMax);
   const text =
     slot === 0 ? `the cluster is at level ${level} already` : `the cluster is at level ${level}; older releases can no longer be started`;
-  const json = JSON.stringify({ result: "OK", level, slot, settled: isSettled });
-  process.stdout.write(`${textFlag(flags, "writeOut") === "json" ? json : text}\n`);
-  return isSettled ? EXIT.ok : EXIT.unhealthy;
+  await job.show({ simple: () => [text], json: () => ({ result: "OK", level, slot, settled }) });
+  return settled ? EXIT.ok : EXIT.unhealthy;
 }

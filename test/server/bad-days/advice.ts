@@ -3,7 +3,8 @@
 import { gatherStatus, runs } from "../../../src/api/operator/gather.ts";
 import { judge } from "../../../src/api/operator/health.ts";
 import { explain } from "../../../src/api/operator/verdict.ts";
-import { StatusClient } from "../../../src/connect/status-client.ts";
+import { AdminClient } from "../../../src/connect/admin-client.ts";
+import { askerOf } from "../../../src/tools/status/status.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { pause } from "../../support/wait.ts";
 
@@ -37,11 +38,11 @@ export class AdviceWatch {
     const answered = new Set<number | undefined>();
     const isUp = (server: ServerProcess): boolean => server.isMeantToRun && answered.has(server.pid);
     while (!this.isOver) {
-      using client = new StatusClient({ endpoints, waitForStartMs: 0 });
+      using client = new AdminClient({ endpoints });
       const lengths = logs.map(({ length }) => length);
       logs = servers.map(({ log }) => log);
       const pids = servers.map(({ pid }) => pid);
-      const rows = await gatherStatus(client, endpoints);
+      const rows = await gatherStatus(askerOf(client), endpoints);
       const { summary, members, notes } = judge(rows);
       const lines = logs.flatMap((log, at) => log.slice(lengths[at]).split("\n"));
       const running = servers.filter(isUp);
