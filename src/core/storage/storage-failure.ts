@@ -92,10 +92,10 @@ export function isForbidden(error: unknown): boolean {
   return codeOf(error) === "EACCES" || codeOf(error) === "EPERM";
 }
 
-/** Converts an error of the File port to a StorageFailure, unless it is one already. A failed assertion is a bug, and is rethrown. */
+/** Converts an error of the File port to a StorageFailure, unless it is one already. A bug is rethrown. */
 export function failureOf(thrown: unknown, path: string, action: string): StorageFailure {
   const error = firstErrorOf(thrown);
-  if (error instanceof AssertionFailure) {
+  if ([AssertionFailure, RangeError, TypeError, ReferenceError].some((bug) => error instanceof bug)) {
     throw error;
   }
   if (error instanceof StorageFailure) {
