@@ -1,10 +1,10 @@
 /** A few hashes by which the state of either store can be compared with its copy. They cover the current keys, and no earlier versions. */
-import { byteString } from "../../base/bytes.ts";
 import { hashBytes, hashOfWords, hashWords } from "../../base/hash64.ts";
 import { utf8Encode } from "../../base/utf8.ts";
 import { BoltReader } from "../etcd-file/bolt-reader.ts";
 import { encodeFields } from "../etcd-file/fields.ts";
 import { type Load, readDatabase } from "../etcd-file/import.ts";
+import { KeyTable, type Words } from "../etcd-file/key-table.ts";
 import { writeRole, writeUser } from "../etcd-file/records.ts";
 import type { UserListing } from "../kv/auth/model.ts";
 import type { KvStore } from "../kv/kv-store.ts";
@@ -60,30 +60,33 @@ export function summaryOfFile(fileSystem: FileSystem, path: string, onProgress: 
   });
 }
 
-type Words = readonly [number, number];
+/** The hash of a key that is absent. */
+const ABSENT: Words = [0, 0];
 
 /** Takes the leases, and then the versions in the order of their revisions. */
 class Tally implements Load {
   readonly memoryBytes = 0;
-  private readonly leases = new Map<LeaseId, Words>();
-  private readonly keys = new Map<string, Words>();
+  private readonly leases = new Set<LeaseId>();
+  private readonly leaseSum = new HashSum();
+  /** The hash of each key's last version. */
+  private readonly keys = new KeyTable();
+  private readonly keySum = new HashSum();
   private readonly scratch = new Uint8Array(64 * 1024);
 
   addLease(id: LeaseId, ttlSeconds: number): void {
     // A file may hold a logout, but a store's image does not.
     if (!isLogoutId(id)) {
-      this.leases.set(id, hashWords(encodeFields([id, ttlSeconds], this.scratch), 0));
+      this.leases.add(id);
+      this.leaseSum.add(hashWords(encodeFields([id, ttlSeconds], this.scratch), 0));
     }
   }
 
   addVersion({ key, value, createRevision, modRevision, version, lease }: Pair): void {
-    if (version === 0) {
-      this.keys.delete(byteString(key));
-    } else {
-      // etcd can have keys whose lease is gone. Synod's copy of them has none.
-      const fields = [key, value, createRevision, modRevision, version, this.leases.has(lease) ? lease : 0];
-      this.keys.set(byteString(key), hashWords(encodeFields(fields, this.scratch), 0));
-    }
+    // etcd can have keys whose lease is gone. Synod's copy of them has none.
+    const fields = [key, value, createRevision, modRevision, version, this.leases.has(lease) ? lease : 0];
+    const hash = version === 0 ? ABSENT : hashWords(encodeFields(fields, this.scratch), 0);
+    this.keySum.add(hash);
+    this.keySum.add(this.keys.replace(key, hash), -1);
   }
 
   finish({ revision, users }: { readonly revision: number; readonly users: UserListing }): Summary {
@@ -91,18 +94,28 @@ class Tally implements Load {
     return {
       revision,
       authRevision: users.revision,
-      keyCount: this.keys.size,
-      keys: sumOf(this.keys.values()),
-      leases: sumOf(this.leases.values()),
+      keyCount: this.keySum.count,
+      keys: this.keySum.text(),
+      leases: this.leaseSum.text(),
       users: hashBytes(utf8Encode([users.isEnabled, ...accounts.sort()].join())),
     };
   }
 }
 
-function sumOf(hashes: Iterable<Words>): string {
-  let [high, low] = [0, 0];
-  for (const words of hashes) {
-    [high, low] = [(high + words[0]) | 0, (low + words[1]) | 0];
+/** A hash of a set, whatever its order. */
+class HashSum {
+  count = 0;
+  private high = 0;
+  private low = 0;
+
+  /** The sign -1 takes a member out again. */
+  add([high, low]: Words, sign: 1 | -1 = 1): void {
+    this.count += high === 0 && low === 0 ? 0 : sign;
+    this.high = (this.high + sign * high) | 0;
+    this.low = (this.low + sign * low) | 0;
   }
-  return hashOfWords(high, low);
+
+  text(): string {
+    return hashOfWords(this.high, this.low);
+  }
 }

@@ -12,8 +12,10 @@
 import { join, resolve } from "node:path";
 import { memberIdOf } from "../../api/etcd/header.ts";
 import { snapshotOf } from "../../archive/read/extract.ts";
+import { pairsOf } from "../../archive/read/pairs.ts";
 import { urlOf } from "../../base/address.ts";
-import { idOf } from "../../client/wire/keys.ts";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
+import { prefixSpan } from "../../client/wire/keys.ts";
 import type { KvStore } from "../../core/kv/kv-store.ts";
 import { mergeDirectories, RecoveryRefused } from "../../core/offline/forced-recovery.ts";
 import type { Merged } from "../../core/offline/merge.ts";
@@ -22,7 +24,7 @@ import { stampOf } from "../../core/offline/stopped-state.ts";
 import { type ReadDirectory, readDirectory } from "../../core/storage/directory/read-directory.ts";
 import { NodeFileSystem } from "../../main/adapters/node-file-system.ts";
 import { findStore } from "../../main/directory/data-directory.ts";
-import { hexId, type Inventory, type Item, itemOf, saveInventory } from "../../mirror/inventory.ts";
+import { hexId, type Inventory, itemOf, saveInventory } from "../../mirror/inventory.ts";
 import { refusal } from "../../terminal/errors.ts";
 import { readPath } from "../../terminal/input/path.ts";
 import { warn } from "../../terminal/output/print.ts";
@@ -161,17 +163,11 @@ async function rosterOf({ configuration, possible, knowledge, survivor, canStart
 function inventoryOf(store: KvStore): Inventory {
   const image = store.openHistoryImage();
   const leases = Object.fromEntries([...image.leases()].flatMap((lease) => (lease ? [[hexId(lease.id), lease.ttlSeconds]] : [])));
+  image.close();
   async function* items(): Inventory["items"] {
-    const current = new Map<string, Item>();
-    for (const pair of image.versions()) {
-      if (pair?.version === 0) {
-        current.delete(idOf(pair.key));
-      } else if (pair !== undefined) {
-        current.set(idOf(pair.key), itemOf(pair));
-      }
+    for (const pair of pairsOf(store, prefixSpan(EMPTY_BYTES))) {
+      yield itemOf(pair);
     }
-    image.close();
-    yield* [...current.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   }
   return { prefix: "", revision: image.revision, leases, items: items() };
 }

@@ -2,6 +2,7 @@
  * Finds out whether an archived state is of the running cluster's own past. The cluster's id does not tell: etcd derives it from its flags,
  * so a twin or a cluster that was set up anew has the same.
  */
+import { pairsOf } from "../../../archive/read/pairs.ts";
 import type { Caller } from "../../../client/calls/caller.ts";
 import { hasCode } from "../../../client/checks.ts";
 import { readPages } from "../../../client/store/reads.ts";
@@ -12,7 +13,7 @@ import { isSame } from "../../../revert/differences.ts";
 import { currentPages } from "../../../revert/plan.ts";
 import { textOf } from "../../../terminal/output/text.ts";
 import { CallerPort } from "../../revert/port.ts";
-import { type Earlier, keysOf } from "./plan.ts";
+import type { Earlier } from "./plan.ts";
 
 /** The keys of `span` as the archive has them at `revision`, which the cluster must have reached. */
 export type Archived = { readonly state: Earlier; readonly span: Required<Span>; readonly revision: number };
@@ -36,10 +37,10 @@ export async function compareHistory(caller: Caller, archived: Archived): Promis
 }
 
 async function compareAtRevision(caller: Caller, { state, span, revision }: Archived): Promise<Finding> {
-  const keys = keysOf(state, span);
+  const archived = pairsOf(state, span);
   for await (const { pairs } of readPages(caller, span, { at: revision })) {
     for (const own of pairs) {
-      const key = keys.next().value ?? own.key;
+      const key = archived.next().value?.key ?? own.key;
       if (!isIdentical(state.get(own.key), own)) {
         return { kind: "differs", key: textOf(own.key) };
       }
@@ -48,7 +49,7 @@ async function compareAtRevision(caller: Caller, { state, span, revision }: Arch
       }
     }
   }
-  const surplus = keys.next().value;
+  const surplus = archived.next().value?.key;
   return surplus === undefined ? { kind: "same" } : { kind: "differs", key: textOf(surplus) };
 }
 

@@ -1,5 +1,5 @@
 /** Plans a revert to a state of the archive. It writes nothing. */
-import { present } from "../../../base/assert.ts";
+import { pairsOf } from "../../../archive/read/pairs.ts";
 import { compareBytes } from "../../../base/compare-bytes.ts";
 import type { Caller } from "../../../client/calls/caller.ts";
 import { Lease } from "../../../client/wire/etcd.ts";
@@ -57,24 +57,13 @@ async function livingOf(caller: Caller, leases: readonly bigint[]): Promise<Read
 function* pagesOf(earlier: Earlier, span: Span): Generator<{ readonly pairs: readonly Entry[] }, void> {
   let pairs: Entry[] = [];
   let bytes = 0;
-  for (const key of keysOf(earlier, span)) {
-    const pair = present(earlier.get(key), "a walk gives keys that exist");
+  for (const pair of pairsOf(earlier, span)) {
     pairs.push(pair);
-    bytes += key.length + pair.value.length;
+    bytes += pair.key.length + pair.value.length;
     if (bytes >= PAGE_BYTES) {
       yield { pairs };
       [pairs, bytes] = [[], 0];
     }
   }
   yield { pairs };
-}
-
-export function* keysOf(store: Earlier, { key, rangeEnd }: Span): Generator<Uint8Array, undefined> {
-  for (const walk = store.walkKeys(key, rangeEnd); walk.next();) {
-    if (walk.state === "exists") {
-      const copy = Buffer.from(walk.bytes.subarray(walk.keyFrom, walk.keyFrom + walk.keyLength));
-      walk.park();
-      yield copy;
-    }
-  }
 }
