@@ -8,12 +8,14 @@ import { hasCode } from "../checks.ts";
 import { StoreError } from "../error.ts";
 import { runtime } from "../runtime.ts";
 import type { Bounds } from "../waiting.ts";
-import { Maintenance, Watch, type WatchRequest, type WatchResponse } from "../wire/etcd.ts";
+import { longWatch, Maintenance, Watch, type WatchRequest } from "../wire/etcd.ts";
 import { ClusterChanged } from "./other-cluster.ts";
-import type { Watcher } from "./watcher.ts";
+import type { Arrived, Watcher } from "./watcher.ts";
 
 /** The id in a response that speaks for all watchers. */
 const ALL_WATCHERS = -1;
+/** The events of a longer response stay encoded until they are read. As objects, each takes about 400 bytes of the heap. */
+const DECODED_BYTES_MAX = 4 * 1024 * 1024;
 
 /** A watcher at this server. The server's answer to its creation fills in the rest. */
 type Registration = { readonly watcher: Watcher; id?: number; createdAt?: number };
@@ -47,7 +49,7 @@ export class WatchStream {
   private readonly registrations = new Map<Watcher, Registration>();
   private readonly byId = new Map<number, Registration>();
   /** The server answers creations in this order. */
-  private readonly unanswered: Array<(response: WatchResponse) => void> = [];
+  private readonly unanswered: Array<(response: Arrived) => void> = [];
 
   constructor(connection: Connection, events: StreamEvents) {
     this.endpoint = connection.endpoint;
@@ -146,15 +148,17 @@ export class WatchStream {
 
   private onMessage(message: Uint8Array): void {
     try {
-      this.onResponse(this.connection.decode(Watch.watch, message), message.length);
+      const method = message.length > DECODED_BYTES_MAX ? longWatch : Watch.watch;
+      this.onResponse(this.connection.decode<Arrived>(method, message), message.length);
     } catch (error) {
       this.end(error);
     }
   }
 
-  private onResponse(response: WatchResponse, bytes: number): void {
+  private onResponse(response: Arrived, bytes: number): void {
     this.heardAt = runtime.steadyMs();
-    this.eventBytes += response.events.length > 0 ? bytes : 0;
+    const hasEvents = response.events[Symbol.iterator]().next().done !== true;
+    this.eventBytes += hasEvents ? bytes : 0;
     if (response.created) {
       return this.unanswered.shift()?.(response);
     }
@@ -167,7 +171,7 @@ export class WatchStream {
     }
     if (response.canceled || response.compactRevision > 0) {
       this.onCanceled(watcher, response);
-    } else if (response.events.length === 0) {
+    } else if (!hasEvents) {
       watcher.progress(response.header.revision);
       watcher.report(response, false);
     } else {
@@ -178,7 +182,7 @@ export class WatchStream {
     }
   }
 
-  private onCreated(registration: Registration | undefined, response: WatchResponse): void {
+  private onCreated(registration: Registration | undefined, response: Arrived): void {
     const { watchId, canceled, header } = response;
     if (registration === undefined || this.registrations.get(registration.watcher) !== registration) {
       if (!canceled) {
@@ -207,7 +211,7 @@ export class WatchStream {
     }
   }
 
-  private onProgress(response: WatchResponse): void {
+  private onProgress(response: Arrived): void {
     const { revision } = response.header;
     for (const { watcher, createdAt = revision } of this.byId.values()) {
       watcher.report(response, true);
@@ -218,7 +222,7 @@ export class WatchStream {
     }
   }
 
-  private onCanceled(watcher: Watcher, response: WatchResponse): void {
+  private onCanceled(watcher: Watcher, response: Arrived): void {
     const { compactRevision, cancelReason } = response;
     const { endpoint } = this;
     const [code, message] =

@@ -2,12 +2,18 @@
  * One watch: the revision that it needs next, and the responses that its reader has not taken yet. That revision is all that it needs to
  * go on at another server. It must never queue an event twice.
  */
-import type { WatchCreateRequest, WatchResponse } from "../wire/etcd.ts";
+import { chain } from "../../base/iterables.ts";
+import type { Event, WatchCreateRequest, WatchResponse } from "../wire/etcd.ts";
 
 /** Above this a watch leaves its server, whose history keeps the changes until the reader has caught up. */
 const QUEUED_BYTES_MAX = 4 * 1024 * 1024;
 /** The objects of a response cost about this much beside its bytes. */
 const RESPONSE_BYTES = 512;
+/** See `FollowOptions.inParts`. */
+const PART_EVENTS = 100_000;
+
+/** A response whose events may still be encoded. */
+export type Arrived = Omit<WatchResponse, "events"> & { readonly events: Iterable<Event> };
 
 export class Watcher {
   readonly request: WatchCreateRequest;
@@ -31,7 +37,9 @@ export class Watcher {
   onGap: (() => void) | undefined;
   /** See `FollowOptions.reached`. */
   reached: (() => number) | undefined;
-  private queue: WatchResponse[] = [];
+  /** See `FollowOptions.inParts`. */
+  inParts = false;
+  private queue: Array<Iterable<WatchResponse>> = [];
   private queuedBytes = 0;
   private wake = (): void => {};
 
@@ -47,12 +55,15 @@ export class Watcher {
   }
 
   /** Queues the events that are new. A response always holds whole revisions. */
-  deliver(response: WatchResponse, bytes: number): void {
-    const events = response.events.filter(({ kv }) => kv.modRevision >= this.next);
-    const last = events.at(-1);
-    if (last !== undefined) {
-      this.progress(last.kv.modRevision);
-      this.queue.push(events.length === response.events.length ? response : { ...response, events });
+  deliver(response: Arrived, bytes: number): void {
+    const { next } = this;
+    let last = 0;
+    for (const { kv } of response.events) {
+      last = kv.modRevision;
+    }
+    if (last >= next) {
+      this.progress(last);
+      this.queue.push(partsOf(response, next, this.inParts ? PART_EVENTS : Number.POSITIVE_INFINITY));
       this.queuedBytes += bytes + RESPONSE_BYTES;
       this.wake();
     }
@@ -66,9 +77,9 @@ export class Watcher {
   }
 
   /** Queues a response without events, if the reader wants it. */
-  report(response: WatchResponse, isForAll: boolean): void {
+  report(response: Arrived, isForAll: boolean): void {
     if (!this.isFull && this.wantsProgress?.(isForAll) === true) {
-      this.queue.push(response);
+      this.queue.push([{ ...response, events: [] }]);
       this.queuedBytes += RESPONSE_BYTES;
       this.wake();
     }
@@ -80,7 +91,7 @@ export class Watcher {
   }
 
   /** Waits for responses and takes them all. */
-  async take(): Promise<readonly WatchResponse[]> {
+  async take(): Promise<Iterable<WatchResponse>> {
     while (this.queue.length === 0) {
       if (this.failure !== undefined) {
         throw this.failure.error;
@@ -92,6 +103,21 @@ export class Watcher {
     const taken = this.queue;
     this.queue = [];
     this.queuedBytes = 0;
-    return taken;
+    return chain(taken);
   }
+}
+
+/** The events from `revision` on, in responses of at most `eventsMax`. */
+function* partsOf(response: Arrived, revision: number, eventsMax: number): Generator<WatchResponse, void> {
+  let events: Event[] = [];
+  for (const event of response.events) {
+    if (events.length === eventsMax) {
+      yield { ...response, events, fragment: true };
+      events = [];
+    }
+    if (event.kv.modRevision >= revision) {
+      events.push(event);
+    }
+  }
+  yield { ...response, events };
 }

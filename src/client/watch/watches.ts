@@ -21,6 +21,8 @@ export type FollowOptions = {
   readonly signal?: AbortSignal | undefined;
   /** The wait for changes does not keep the process alive. */
   readonly isBackground?: boolean;
+  /** Yields a very long response in parts, which may end within a revision. All but the last are marked as `fragment`. */
+  readonly inParts?: boolean;
   /** See `Watcher.isResumed`. */
   readonly isResumed?: boolean;
   /** See `Watcher.heardOf`. Default: the revision before the start. */
@@ -92,6 +94,7 @@ export class Watches {
   async *from(request: WatchCreateRequest & { readonly startRevision: number }, options: FollowOptions): Responses {
     const watcher = new Watcher(request, options.isResumed === true, options.heardOf);
     watcher.clusterId = options.clusterId ?? 0n;
+    watcher.inParts = options.inParts === true;
     watcher.wantsProgress = options.wantsProgress;
     watcher.onProgress = options.onProgress;
     watcher.onGap = options.onGap;

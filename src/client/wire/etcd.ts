@@ -169,11 +169,15 @@ export const WatchResponse = message({
   canceled: [4, "bool"],
   compactRevision: [5, "number"],
   cancelReason: [6, "string"],
+  /** Another part of this response follows. */
+  fragment: [7, "bool"],
   events: [11, Event, "repeated"],
 });
 export type WatchResponse = Decoded<typeof WatchResponse>;
 
 export const Watch = { watch: method("/etcdserverpb.Watch/Watch", WatchRequest, WatchResponse) };
+/** For a response that may have all keys of the store. */
+export const longWatch = method(Watch.watch.path, WatchRequest, message({ ...WatchResponse.fields, events: [11, Event, "lazy"] }));
 
 const OneLease = message({ id: [1, "int64"] });
 const LeaseTime = message({ header, id: [2, "int64"], ttl: [3, "number"] });

@@ -7,6 +7,7 @@ import { badArgument, badInput, type CliError, EXIT, refusal } from "../../termi
 import { isSet, numberFlag, textFlag, variable } from "../../terminal/flags.ts";
 import { changeLine } from "../../terminal/output/change.ts";
 import { note, type Painted, print } from "../../terminal/output/print.ts";
+import { isTerminal } from "../../terminal/output/screen.ts";
 import { quote, textOf } from "../../terminal/output/text.ts";
 import { runChild } from "../../terminal/processes.ts";
 import { readLine } from "../../terminal/stdin.ts";
@@ -71,13 +72,13 @@ async function followLines(job: StoreJob, fail: (error: unknown) => void): Promi
 /** `takeQuestion` is true once after each line `progress`. */
 async function follow(job: StoreJob, { args, flags, afterDashes }: Input, takeQuestion = () => false): Promise<void> {
   const format = textFlag(job.flags, "writeOut");
-  const isForPerson = process.stdout.isTTY && !job.connection.isEtcdctl && !isSet(job.flags, "hex");
+  const isForPerson = isTerminal() && !job.connection.isEtcdctl && !isSet(job.flags, "hex");
   const isReadable = format === "readable" || (format === "auto" && isForPerson);
   const span = spanOf({ args: args.length > 0 ? args : argsFromVariables(), flags });
   const request = { ...span, startRevision: numberFlag(flags, "rev"), prevKv: isReadable || isSet(flags, "prevKv") };
   const wantsProgress = (isForAll: boolean): boolean => (isForAll ? takeQuestion() : isSet({ ...job.flags, ...flags }, "progressNotify"));
   try {
-    for await (const response of job.client.core.watches.follow(request, { wantsProgress })) {
+    for await (const response of job.client.core.watches.follow(request, { wantsProgress, inParts: true })) {
       if (response.events.length === 0) {
         await inTurn(() => print([`progress notify: ${response.header.revision}`]));
       }

@@ -106,7 +106,7 @@ export const makeMirror: Command = {
       }
     }
     try {
-      for await (const { header, events } of client.core.watches.follow({ ...span, startRevision })) {
+      for await (const { header, events } of client.core.watches.follow({ ...span, startRevision }, { inParts: true })) {
         for (const changes of byRevision(events)) {
           const revision = changes[0]?.kv.modRevision;
           const writes = changes.flatMap((event) => copier.ofEvent(event));

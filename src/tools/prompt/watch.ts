@@ -43,7 +43,7 @@ export class PromptWatch {
     const { signal } = this.stopped;
     const request = { ...prefixSpan(bytesOf(this.prefix)), startRevision: this.revision + 1, prevKv: true };
     try {
-      for await (const { events } of client.core.watches.follow(request, { signal })) {
+      for await (const { events } of client.core.watches.follow(request, { signal, inParts: true })) {
         for (const event of events) {
           announce(readableLine(event).painted);
           this.revision = event.kv.modRevision;

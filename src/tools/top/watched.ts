@@ -90,7 +90,7 @@ export class Watched implements Source {
   private async follow(span: Required<Span>, revision: number): Promise<never> {
     for (let after = revision; ;) {
       try {
-        for await (const { events } of this.watches.from({ ...span, startRevision: after + 1 }, {})) {
+        for await (const { events } of this.watches.from({ ...span, startRevision: after + 1 }, { inParts: true })) {
           for (const { kv } of events) {
             this.count(kv.key, kv.key.length + kv.value.length);
             this.seen = kv.modRevision;
