@@ -5,6 +5,7 @@ import {
   header,
   KeyValue,
   KV,
+  Lease,
   Member,
   RangeRequest,
   RangeResponse,
@@ -79,6 +80,13 @@ export const LazyKV = {
   deleteRange: method(KV.deleteRange.path, KV.deleteRange.request, LazyDeletion),
   txn: method(KV.txn.path, KV.txn.request, LazyTxn),
 };
+
+/** The same for the keys of a lease. */
+export const leaseKeys = method(
+  Lease.timeToLive.path,
+  Lease.timeToLive.request,
+  message({ ...Lease.timeToLive.response.fields, keys: [5, "bytes", "lazy"] }),
+);
 
 /** A transaction whose responses are of no interest, and are not decoded. */
 export const blindTxn = method(KV.txn.path, KV.txn.request, message({ header, succeeded: TxnResponse.fields.succeeded }));

@@ -16,9 +16,13 @@ export function isPut({ type }: Event): boolean {
 
 /** Equal for two revisions that wrote the same, in whatever order. */
 export function hashOf({ events }: Change): bigint {
+  return hashOfSet(Iterator.from(events).map(({ kv }) => encode(KeyValue, kv)));
+}
+
+export function hashOfSet(members: Iterable<Uint8Array>): bigint {
   let sum = 0n;
-  for (const { kv } of events) {
-    sum += createHash("sha256").update(encode(KeyValue, kv)).digest().readBigUInt64LE();
+  for (const member of members) {
+    sum += createHash("sha256").update(member).digest().readBigUInt64LE();
   }
   return sum;
 }

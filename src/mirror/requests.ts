@@ -1,11 +1,12 @@
 /** Turns revisions of the source into requests that make the same revisions in the target. It writes nothing. */
 import { readPages } from "../client/store/reads.ts";
 import { exists, notWrittenAfter, writtenAt } from "../client/wire/compares.ts";
-import { type Compare, type Event, KV, Lease, RequestOp, ResponseOp, TxnRequest, TxnResponse } from "../client/wire/etcd.ts";
+import { type Compare, type Event, KV, RequestOp, ResponseOp, TxnRequest, TxnResponse } from "../client/wire/etcd.ts";
 import { FIRST_KEY, idOf } from "../client/wire/keys.ts";
 import { type Decoded, type Init, message, method } from "../client/wire/protobuf.ts";
+import { leaseKeys } from "../connect/wire.ts";
 import { printable, textOf } from "../terminal/output/text.ts";
-import { type Change, type EventList, isPut } from "./change.ts";
+import { type Change, type EventList, hashOfSet, isPut } from "./change.ts";
 import type { Calls } from "./ports.ts";
 import { stop } from "./stops.ts";
 
@@ -60,8 +61,11 @@ export function chainOf(changes: readonly Change[]): readonly Request[] {
 /** The lease whose keys are exactly those that `change` deletes. The target must be at the revision before it. */
 export async function leaseEndedBy(target: Calls, change: Change): Promise<bigint | undefined> {
   const id = change.puts.length > 0 ? 0n : (await target.read(KV.range, { key: firstOf(change).kv.key })).kvs[0]?.lease;
-  const keys = new Set(id ? (await target.read(Lease.timeToLive, { id, keys: true })).keys.map(idOf) : []);
-  return keys.size === change.events.length && change.events.find(({ kv }) => !keys.has(idOf(kv.key))) === undefined ? id : undefined;
+  if (!id) {
+    return undefined;
+  }
+  const { keys } = await target.read(leaseKeys, { id, keys: true });
+  return hashOfSet(keys) === hashOfSet(Iterator.from(change.events).map(({ kv }) => kv.key)) ? id : undefined;
 }
 
 /**

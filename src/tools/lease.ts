@@ -1,16 +1,19 @@
 /** `lease`, with etcdctl's output. It must never let a lease end because one server is gone. */
+import { chain } from "../base/iterables.ts";
 import type { Caller } from "../client/calls/caller.ts";
 import { isPassing } from "../client/checks.ts";
 import { StoreError } from "../client/error.ts";
 import { backOff, keepAlive, waitFor } from "../client/waiting.ts";
 import { Lease } from "../client/wire/etcd.ts";
 import { outageText } from "../connect/failures.ts";
+import { leaseKeys } from "../connect/wire.ts";
 import { CliError, EXIT } from "../terminal/errors.ts";
 import { isSet, textFlag, wholeNumber } from "../terminal/flags.ts";
 import { DRY_RUN_FLAG, showDryRun } from "../terminal/output/change.ts";
-import { fieldLines, goMessage, headerLines } from "../terminal/output/go.ts";
+import { fieldLines, goJson, goMessage, headerLines, JsonList } from "../terminal/output/go.ts";
+import { Piece } from "../terminal/output/piece.ts";
 import { note, print } from "../terminal/output/print.ts";
-import { bytesOf, textOf } from "../terminal/output/text.ts";
+import { textOf } from "../terminal/output/text.ts";
 import type { Command, Group } from "./frame/command.ts";
 import { leaseOf } from "./keys/requests.ts";
 
@@ -45,8 +48,8 @@ const revoke: Command = {
   async run({ args, flags, caller, show }) {
     const id = leaseOf(args[0]);
     if (isSet(flags, "dryRun")) {
-      const { keys } = await caller.read(Lease.timeToLive, { id, keys: true });
-      return await showDryRun(keys.map((key) => ({ key: textOf(key) })));
+      const { keys } = await caller.read(leaseKeys, { id, keys: true });
+      return await showDryRun(Iterator.from(keys).map((key) => ({ key: textOf(key) })));
     }
     const { header } = await caller.write(Lease.revoke, { id });
     await show({ simple: () => [`lease ${nameOf(id)} revoked`], json: () => goMessage({ header }), fields: () => headerLines(header) });
@@ -63,16 +66,35 @@ const timeToLive: Command = {
   formats,
   async run({ args, flags, caller, show }) {
     const id = leaseOf(args[0]);
-    const { header, ttl, grantedTtl, keys } = await caller.read(Lease.timeToLive, { id, keys: isSet(flags, "keys") });
-    const attached = isSet(flags, "keys") ? `, attached keys([${keys.map(textOf).join(" ")}])` : "";
-    const state = ttl < 0 && grantedTtl === 0 ? "already expired" : `granted with TTL(${grantedTtl}s), remaining(${ttl}s)${attached}`;
+    const { header, ttl, grantedTtl, keys } = await caller.read(leaseKeys, { id, keys: isSet(flags, "keys") });
+    const line = new Piece();
+    const hasExpired = ttl < 0 && grantedTtl === 0;
+    line.add(`lease ${nameOf(id)} ${hasExpired ? "already expired" : `granted with TTL(${grantedTtl}s), remaining(${ttl}s)`}`);
+    const keyList = keys.runs.length === 0 ? null : new JsonList(keys, goJson);
     await show({
-      simple: () => [bytesOf(`lease ${nameOf(id)} ${state}`)],
-      json: () => ({ ...goMessage(header), id, ttl, "granted-ttl": grantedTtl, keys: keys.length === 0 ? null : keys }),
-      fields: () => [...headerLines(header, { ID: id, TTL: ttl, GrantedTTL: grantedTtl }), ...keys.flatMap((Key) => fieldLines({ Key }))],
+      simple: () => [isSet(flags, "keys") && !hasExpired ? withKeys(line, keys) : line.take()],
+      json: () => ({ ...goMessage(header), id, ttl, "granted-ttl": grantedTtl, keys: keyList }),
+      fields: () =>
+        chain([
+          headerLines(header, { ID: id, TTL: ttl, GrantedTTL: grantedTtl }),
+          Iterator.from(keys).flatMap((Key) => fieldLines({ Key })),
+        ]),
     });
   },
 };
+
+/** As bytes, since the keys may be too many for a string. */
+function withKeys(line: Piece, keys: Iterable<Uint8Array>): Uint8Array {
+  line.add(", attached keys([");
+  let gap = "";
+  for (const key of keys) {
+    line.add(gap);
+    line.add(key);
+    gap = " ";
+  }
+  line.add("])");
+  return line.take();
+}
 
 const list: Command = {
   name: "list",
