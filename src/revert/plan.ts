@@ -35,15 +35,18 @@ export type PlanOptions = {
   readonly holdsValues?: boolean;
   /** Gets the number of keys that were read so far. */
   readonly onRead?: (keys: number) => void;
+  /** Throws if the plan has no room for one more key of this length. */
+  readonly room?: { take(keyBytes: number): void };
 };
 
 /** The plan that makes the span equal to `earlier`. */
 export async function planRevert(port: StorePort, earlier: Pages<Entry>, options: PlanOptions): Promise<Plan> {
-  const { span, deletions, onlyDeleted = false, holdsValues = true, onRead } = options;
+  const { span, deletions, onlyDeleted = false, holdsValues = true, onRead, room } = options;
   const steps: Step[] = [];
   for await (const page of differencesOf(currentPages(port, span, onRead), earlier)) {
     for (const difference of page) {
       if (!onlyDeleted || difference.before === undefined) {
+        room?.take(difference.key.length);
         steps.push(stepOf(difference, holdsValues));
       }
     }

@@ -111,7 +111,9 @@ export class RevertWriter {
       if (revision === step.seenRevision) {
         untouched.push(step);
       } else if (isSame(this.wantedBy(step), now)) {
-        await (isRestore(step) && deletions.hearUpTo(revision));
+        if (isRestore(step)) {
+          await deletions.hearUpTo(revision);
+        }
         onOutcome(step, isRestore(step) && deletions.has(step.key, revision) ? "conflict" : "reverted");
       } else {
         onOutcome(step, "conflict");

@@ -8,7 +8,7 @@ import { prefixSpan } from "../../client/wire/keys.ts";
 import { Deletions } from "../../revert/deletions.ts";
 import type { WriterOptions } from "../../revert/writer.ts";
 import { confirm } from "../../terminal/confirm.ts";
-import { EXIT, refusal } from "../../terminal/errors.ts";
+import { refusal } from "../../terminal/errors.ts";
 import { isSet, textFlag } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output/print.ts";
 import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
@@ -16,15 +16,14 @@ import { ifStdoutFails } from "../../terminal/output/stdout.ts";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
 import { interruption } from "../../terminal/signals.ts";
 import type { StoreJob } from "../frame/command.ts";
-import { CallerPort } from "../revert/port.ts";
+import { CallerPort, roomOfRevert } from "../revert/port.ts";
 import { keyLines, SAMPLE_KEYS, stepLines, Tally } from "../revert/report.ts";
 import { openFor, pointFor } from "./open.ts";
 import { type ArchivePlan, planFromArchive } from "./revert/plan.ts";
 import { checkArguments, checkCluster, checkDoubt, isNamed } from "./revert-checks.ts";
 import { checkHistory } from "./revert-history.ts";
 
-/** Resolves to the exit status. */
-export async function runRevert({ args: [url = "", prefix = ""], flags, caller }: StoreJob): Promise<number> {
+export async function runRevert({ args: [url = "", prefix = ""], flags, caller }: StoreJob): Promise<void> {
   checkArguments(prefix, flags);
   const span = prefixSpan(bytesOf(prefix));
   const readHeader = async () => (await caller.read(KV.range, { key: span.key, countOnly: true })).header;
@@ -46,7 +45,7 @@ export async function runRevert({ args: [url = "", prefix = ""], flags, caller }
   const progress = progressLine("Comparing");
   const onRead = (keys: number): void => progress(keys, count);
   const options = { span, earlier, deletions, onlyDeleted: isSet(flags, "onlyDeleted"), liveLeases: isSet(flags, "liveLeases"), onRead };
-  const plan = await planFromArchive(caller, port, options).finally(clearProgress);
+  const plan = await planFromArchive(caller, port, { ...options, room: roomOfRevert() }).finally(clearProgress);
   ifStdoutFails("nothing was written");
   await print([
     describePoint(point),
@@ -57,12 +56,11 @@ export async function runRevert({ args: [url = "", prefix = ""], flags, caller }
   if (plan.steps.length === 0 || isSet(flags, "dryRun")) {
     const nothing = count + earlier.stats().keys === 0 ? "Nothing to change: there is no such key, then or now." : "Nothing to change.";
     await print([(plan.steps.length === 0 ? nothing : `Dry run: ${counted(plan.steps.length, "key")} would change.`) + leftOut(plan)]);
-    return EXIT.ok;
+    return;
   }
   ifStdoutFails(undefined);
   await confirm(flags, { word: "yes", purpose: `change ${counted(plan.steps.length, "key")}`, otherwise: "nothing was written" });
   await carryOut(port, plan, { deletions, lookUp: (key) => earlier.get(key)?.value });
-  return EXIT.ok;
 }
 
 function planLines({ steps, leased, later, restorable }: ArchivePlan, keysMax: number): readonly string[] {

@@ -11,8 +11,10 @@ import { note, print, printWith } from "../../terminal/output/print.ts";
 import { renderTextTable } from "../../terminal/output/table.ts";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
 import type { Command } from "../frame/command.ts";
+import { printJsonList } from "./json-list.ts";
 import { KeyTree } from "./key-tree.ts";
 import { partsOf, type Spans, withinRights } from "./readable.ts";
+import { Room } from "./room.ts";
 
 /** The two calls that skip a folder take about as long as reading this many keys. */
 const SKIP_KEYS = 2000;
@@ -20,6 +22,8 @@ const SKIP_KEYS = 2000;
 const LARGE_KEYS_FIRST = 100;
 /** Keys without values are short, and the objects of a longer page would outlive a collection. */
 const LEVEL_PAGE_BYTES = 256 * 1024;
+/** A longer level is printed in parts, each with its own width of the first column. */
+const PART_NAMES = 10_000;
 const SLASH = 0x2f;
 const PREFIX = { "[prefix]": "the beginning of the keys, such as app/ (default: all keys)" };
 /** The flag of commands that can read the past. */
@@ -33,18 +37,25 @@ export const ls: Command = {
   args: PREFIX,
   flags: REV_FLAG,
   formats: ["simple", "json"],
-  async run({ args: [prefix = ""], flags, caller, show }) {
-    const level = await readLevel(caller, prefix, { at: numberFlag(flags, "rev", 1), onNarrowed: noteNarrowed });
-    const lines = textFlag(flags, "writeOut") === "json" ? [] : await levelLines(level, prefix);
-    await show({
-      simple: () => lines,
-      json: () => Array.from(level, ([path, count]) => (isFolder(path, prefix) ? { prefix: path, count } : { key: path })),
-    });
+  async run({ args: [prefix = ""], flags, caller }) {
+    const parts = readParts(caller, prefix, { at: numberFlag(flags, "rev", 1), onNarrowed: noteNarrowed });
+    if (textFlag(flags, "writeOut") === "json") {
+      return await printJsonList(asJson(parts, prefix));
+    }
+    for await (const part of parts) {
+      await print(await levelLines(part, prefix));
+    }
   },
 };
 
+async function* asJson(parts: AsyncIterable<Level>, prefix: string): AsyncGenerator<readonly object[], void> {
+  for await (const part of parts) {
+    yield Array.from(part, ([path, count]) => (isFolder(path, prefix) ? { prefix: path, count } : { key: path }));
+  }
+}
+
 /** The result of `readLevel` as `ls` shows it. */
-export async function levelLines(level: ReadonlyMap<string, number>, prefix: string): Promise<readonly string[]> {
+export async function levelLines(level: Level, prefix: string): Promise<readonly string[]> {
   const [first, ...rest] = Array.from(level, ([path, count]) => [
     printable(path.slice(folderOf(prefix).length) || "."),
     isFolder(path, prefix) ? counted(count, "key") : "",
@@ -67,30 +78,55 @@ export const tree: Command = {
   },
 };
 
+/** The number of keys in each key or folder, by its full path. */
+type Level = ReadonlyMap<string, number>;
 type LevelOptions = { at?: number | undefined; enough?: number; signal?: AbortSignal; onNarrowed?: (user: string) => void };
 
-/**
- * The keys and folders directly below `prefix`, by their full paths, with the number of keys in each. It has only what the user may read,
- * and stops once it has `enough`.
- */
-export function readLevel(caller: Caller, prefix: string, options: LevelOptions): Promise<Map<string, number>> {
-  return withinRights(caller, prefixSpan(bytesOf(prefix)), (spans) => readLevelIn(caller, prefix, spans, options), options.onNarrowed);
+/** The keys and folders directly below `prefix`. It has only what the user may read, and stops once it has `enough`. */
+export async function readLevel(caller: Caller, prefix: string, options: LevelOptions): Promise<Level> {
+  const room = new Room({ itemBytes: 600, remedy: "synod ls, which has no limit" });
+  const level = new Map<string, number>();
+  for await (const part of readParts(caller, prefix, options)) {
+    for (const [path, count] of part) {
+      room.take(3 * path.length);
+      level.set(path, count);
+    }
+    if (options.enough !== undefined) {
+      break;
+    }
+  }
+  return level;
 }
 
-async function readLevelIn(caller: Caller, prefix: string, spans: Spans, options: LevelOptions): Promise<Map<string, number>> {
-  const { enough = Number.POSITIVE_INFINITY, signal } = options;
+/** Only the first part is read again with fewer rights, since a later one would repeat what was printed. */
+async function* readParts(caller: Caller, prefix: string, options: LevelOptions): AsyncGenerator<Level, void> {
+  const begin = async (spans: Spans) => {
+    const rest = readPartsIn(caller, prefix, spans, options);
+    return { first: await rest.next(), rest };
+  };
+  const { first, rest } = await withinRights(caller, prefixSpan(bytesOf(prefix)), begin, options.onNarrowed);
+  yield first.value ?? new Map();
+  yield* rest;
+}
+
+async function* readPartsIn(caller: Caller, prefix: string, spans: Spans, options: LevelOptions): AsyncGenerator<Level, undefined> {
+  const { enough = PART_NAMES, signal } = options;
   const prefixBytes = bytesOf(prefix).length;
-  const level = new Map<string, number>();
+  let level = new Map<string, number>();
   let { at } = options;
   let largeKeys = LARGE_KEYS_FIRST;
   const open = spans.toReversed();
-  for (let span = open.pop(); span !== undefined && level.size < enough; span = open.pop()) {
+  for (let span = open.pop(); span !== undefined; span = open.pop()) {
     const pages = readPages(caller, { ...span, keysOnly: true }, { at, signal, pageBytes: LEVEL_PAGE_BYTES });
     for await (const { pairs, revision, more } of pages) {
       at = revision;
       const path = countInto(level, pairs, prefixBytes);
       const lastKey = pairs.at(-1)?.key;
       const seen = level.get(path) ?? 0;
+      if (level.size > enough && level.delete(path)) {
+        yield level; // without the last folder, which may go on
+        level = new Map([[path, seen]]);
+      }
       if (more && lastKey !== undefined && seen >= largeKeys) {
         const { rangeEnd } = prefixSpan(bytesOf(path));
         const [skipped] = partsOf(span, [{ key: Buffer.concat([lastKey, FIRST_KEY]), rangeEnd }]);
@@ -101,12 +137,9 @@ async function readLevelIn(caller: Caller, prefix: string, spans: Spans, options
         open.push(...partsOf(span, [{ key: rangeEnd, rangeEnd: FIRST_KEY }]));
         break;
       }
-      if (level.size >= enough) {
-        return level;
-      }
     }
   }
-  return level;
+  yield level;
 }
 
 /** Counts each key under its own path or that of its folder, and gives the last path. */

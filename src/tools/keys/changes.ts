@@ -1,23 +1,34 @@
 /** Reads many keys, compares them with the values that they should have, and writes the difference. It must never write an unchanged key. */
 
 import type { Caller } from "../../client/calls/caller.ts";
-import { type Page, pagesOf, readPages } from "../../client/store/reads.ts";
+import { readPages } from "../../client/store/reads.ts";
 import type { KeyValue, RequestOp } from "../../client/wire/etcd.ts";
 import type { Span } from "../../client/wire/keys.ts";
 import { differencesOf } from "../../revert/differences.ts";
 import type { Step } from "../../revert/plan.ts";
 import type { Change } from "../../terminal/output/change.ts";
 import { bytesOf, textOf } from "../../terminal/output/text.ts";
+import { Room } from "./room.ts";
+
+/** `edit` has each key and value this often, as text. */
+const TEXT_COPIES = 6;
 
 /** Stored pairs by the text of their keys. */
 export type Pairs = ReadonlyMap<string, KeyValue>;
 /** Values by their keys, both as `textOf` gives them. */
 export type Values = ReadonlyMap<string, string>;
 
-/** All pairs of a span at the newest revision. */
+/** All pairs of a span at the newest revision, for `edit`. */
 export async function readPairs(caller: Caller, span: Required<Span>): Promise<Pairs> {
-  const read = (): AsyncIterable<Page> => readPages(caller, span, {});
-  return new Map(await pagesOf(read, (pair) => [textOf(pair.key), pair] as const).toArray());
+  const room = new Room({ itemBytes: 1600, remedy: "a smaller folder" });
+  const all = new Map<string, KeyValue>();
+  for await (const { pairs } of readPages(caller, span, {})) {
+    for (const pair of pairs) {
+      room.take(TEXT_COPIES * (pair.key.length + pair.value.length));
+      all.set(textOf(pair.key), pair);
+    }
+  }
+  return all;
 }
 
 /** What a deletion of the span would change, page by page. */

@@ -11,6 +11,7 @@ import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
 import type { Values } from "./changes.ts";
 import { addJsonString, escapeJson } from "./json-string.ts";
 import { compactJson, isJson, jsonEnd, repeatedField } from "./json-text.ts";
+import { Room } from "./room.ts";
 
 export type DocumentOptions = {
   /** Each top-level value is read as JSON. */
@@ -131,19 +132,15 @@ function exportedEntries(text: string, jsonValues: boolean): readonly Entry[] | 
   };
   const readValue = jsonValues ? json : string;
   const entries: Entry[] = [];
-  const heapBytes = process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit;
-  let neededBytes = text.length;
+  const refuse = (problem: string, hint: string): CliError => wrongLine(lineAt(at), problem, hint);
+  const room = new Room({ itemBytes: KEY_BYTES, remedy: "several smaller files", refuse });
   for (let hasMore = skip(opening) && text[at] === '"'; hasMore; hasMore = skip(separator) && text[at] === '"') {
     const from = at;
     const [key, value] = [string(), skip(COLON) ? readValue() : undefined];
     if (key === undefined || value === undefined) {
       return lineAt(from);
     }
-    neededBytes += key.length + value.length + KEY_BYTES;
-    if (neededBytes > heapBytes) {
-      const problem = `the keys up to here fill the ${formatBytes(heapBytes)} of memory that Node gives this command`;
-      throw wrongLine(lineAt(from), problem, "several smaller files, or more memory with NODE_OPTIONS=--max-old-space-size=MEGABYTES");
-    }
+    room.take(key.length + value.length + (entries.length === 0 ? text.length : 0));
     entries.push({ key, value, place: from, lineOf: lineAt });
   }
   return skip(closing) && at === text.length ? entries : lineAt(at);

@@ -1,15 +1,16 @@
 /** `history` and `diff`: the past of keys, as far back as the last compaction. It must never hide that older versions are gone. */
 import { readHistory } from "../../client/store/reads.ts";
-import type { KeyValue } from "../../client/wire/etcd.ts";
 import { prefixSpan } from "../../client/wire/keys.ts";
 import { badArgument, type CliError, refusal } from "../../terminal/errors.ts";
 import { type Flags, numberFlag, textFlag } from "../../terminal/flags.ts";
-import { type Change, changeLine } from "../../terminal/output/change.ts";
-import { JsonList } from "../../terminal/output/go.ts";
-import { note, printEach, printJson } from "../../terminal/output/print.ts";
+import { changeLine } from "../../terminal/output/change.ts";
+import { type Line, note, printEach } from "../../terminal/output/print.ts";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
 import type { Command } from "../frame/command.ts";
 import { readChanges } from "./changes.ts";
+import { printJsonList } from "./json-list.ts";
+
+type Version = { readonly revision: number; readonly version: number; readonly value: string };
 
 /** Goes back to the creation of the key. */
 export const history: Command = {
@@ -20,24 +21,21 @@ export const history: Command = {
   flags: { "--rev <revision>": "begin at this revision; needed for a deleted key", "--limit <n>": "show at most this many versions" },
   formats: ["simple", "json"],
   notes: "The columns are revision, version and value.",
-  async run({ args: [key = ""], flags, caller, show }) {
+  async run({ args: [key = ""], flags, caller }) {
     const limit = numberFlag(flags, "limit", 1);
-    const found: KeyValue[] = [];
-    for await (const { pairs } of readHistory(caller, bytesOf(key), { at: numberFlag(flags, "rev", 1), limit })) {
-      found.push(...pairs);
+    let [count, oldest] = [0, 0];
+    async function* versions(): AsyncGenerator<readonly Version[], void> {
+      for await (const { pairs } of readHistory(caller, bytesOf(key), { at: numberFlag(flags, "rev", 1), limit })) {
+        count += pairs.length;
+        oldest = pairs.at(-1)?.version ?? oldest;
+        yield pairs.map(({ modRevision, version, value }) => ({ revision: modRevision, version, value: textOf(value) }));
+      }
+      if (count === 0) {
+        throw absent(key);
+      }
     }
-    if (found.length === 0) {
-      throw absent(key);
-    }
-    const versions = found.map(({ modRevision, version, value }) => ({ revision: modRevision, version, value: textOf(value) }));
-    await show({
-      simple: () =>
-        versions.map(
-          ({ revision, version, value }) => `${String(revision).padStart(7)}  v${String(version).padEnd(4)} ${printable(value)}`,
-        ),
-      json: () => versions,
-    });
-    if (found.length !== limit && found.at(-1)?.version !== 1) {
+    await printPages(versions(), versionLine, flags);
+    if (count !== limit && oldest !== 1) {
       note("Older versions were compacted.");
     }
   },
@@ -54,19 +52,22 @@ export const diff: Command = {
   async run({ args: [prefix = ""], flags, caller }) {
     const span = prefixSpan(bytesOf(prefix));
     const differences = readChanges(caller, span, [requiredRevision(flags), numberFlag(flags, "to", 1)]);
-    if (textFlag(flags, "writeOut") === "simple") {
-      for await (const page of differences) {
-        await printEach(page, changeLine);
-      }
-      return;
-    }
-    const pages: Array<readonly Change[]> = [];
-    for await (const page of differences) {
-      pages.push(page);
-    }
-    await printJson(new JsonList(pages.flat(), (change) => JSON.stringify(change)));
+    await printPages(differences, changeLine, flags);
   },
 };
+
+async function printPages<T extends object>(pages: AsyncIterable<readonly T[]>, lineOf: (item: T) => Line, flags: Flags): Promise<void> {
+  if (textFlag(flags, "writeOut") === "json") {
+    return await printJsonList(pages);
+  }
+  for await (const page of pages) {
+    await printEach(page, lineOf);
+  }
+}
+
+function versionLine({ revision, version, value }: Version): string {
+  return `${String(revision).padStart(7)}  v${String(version).padEnd(4)} ${printable(value)}`;
+}
 
 function requiredRevision(flags: Flags): number {
   const revision = numberFlag(flags, "rev", 1);

@@ -3,7 +3,9 @@ import { partitionPoint } from "../../base/arrays.ts";
 import { present } from "../../base/assert.ts";
 import type { Caller } from "../../client/calls/caller.ts";
 import { readPages } from "../../client/store/reads.ts";
+import { type KeyValue, RangeResponse } from "../../client/wire/etcd.ts";
 import { FIRST_KEY, prefixSpan, type Span, spanBetween } from "../../client/wire/keys.ts";
+import { decode, encode } from "../../client/wire/protobuf.ts";
 import type { Change } from "../../terminal/output/change.ts";
 import { bytesOf, textOf } from "../../terminal/output/text.ts";
 import type { Values } from "./changes.ts";
@@ -37,11 +39,12 @@ export async function planImport(caller: Caller, wanted: Values, { pruned, withL
   const keys = [...wanted.keys()].sort();
   const span = pruned === undefined ? spanAround(keys) : prefixSpan(bytesOf(pruned));
   const stored = new Array<Uint8Array | "absent" | "stays">(keys.length).fill("absent");
-  const unwanted = new Map<string, Uint8Array>();
+  const unwantedPages: Uint8Array[] = [];
   const leftAlone: string[] = [];
-  let [writes, spared, revision] = [keys.length, 0, 0];
+  let [writes, deletions, spared, revision] = [keys.length, 0, 0, 0];
   for await (const page of span === undefined ? [] : readPages(caller, span, {})) {
     revision = page.revision;
+    const unwanted: KeyValue[] = [];
     for (const pair of page.pairs) {
       const key = textOf(pair.key);
       const after = wanted.get(key);
@@ -55,11 +58,13 @@ export async function planImport(caller: Caller, wanted: Values, { pruned, withL
           leftAlone.push(key);
         }
       } else if (pruned !== undefined && pair.lease === 0n) {
-        unwanted.set(key, Buffer.from(pair.value));
+        unwanted.push(pair);
       } else if (pruned !== undefined) {
         spared++;
       }
     }
+    deletions += unwanted.length;
+    unwantedPages.push(encode(RangeResponse, { kvs: unwanted }));
   }
   function* changes(): Generator<Change, void> {
     for (const [at, key] of keys.entries()) {
@@ -68,11 +73,11 @@ export async function planImport(caller: Caller, wanted: Values, { pruned, withL
         yield { key, before: typeof value === "object" ? textOf(value) : undefined, after: wanted.get(key) };
       }
     }
-    for (const [key, value] of unwanted) {
-      yield { key, before: textOf(value) };
+    for (const page of unwantedPages) {
+      yield* decode(RangeResponse, page).kvs.map(({ key, value }) => ({ key: textOf(key), before: textOf(value) }));
     }
   }
-  return { changes: changes(), writes, deletions: unwanted.size, leftAlone, spared, revision };
+  return { changes: changes(), writes, deletions, leftAlone, spared, revision };
 }
 
 /** The least span with all of the sorted `keys`, if there are any. */

@@ -4,6 +4,9 @@ import { bytesOf, printableBytes } from "../../terminal/output/text.ts";
 
 const SLASH = 0x2f;
 const EQUALS = bytesOf(" = ");
+/** Each line begins with a head: whether it is the last in its folder, its level below the root, and where the next line begins. */
+const [IS_LAST, DEPTH, END, HEAD_BYTES] = [0, 1, 5, 11];
+const END_BYTES = 6;
 
 /** How the lines in one folder begin. */
 type Branches = { readonly indent: string; readonly middle: Uint8Array; readonly last: Uint8Array };
@@ -13,11 +16,7 @@ export class KeyTree {
   private readonly folder: Uint8Array;
   /** The lines without their branches. */
   private readonly text = new Piece();
-  /** For each line: where it ends in `text`, its level below the root, and whether it is the last in its folder. */
-  private readonly ends: number[] = [];
-  private readonly depths: number[] = [];
-  private readonly isLast: boolean[] = [];
-  /** The lines on the way from the root to the previous key. */
+  /** Where the lines begin that lead from the root to the previous key. */
   private readonly path: number[] = [];
   private previous: Uint8Array;
 
@@ -47,46 +46,58 @@ export class KeyTree {
     if (value !== undefined) {
       text.add(EQUALS);
       text.add(printableBytes(value));
-      this.ends[this.ends.length - 1] = text.length;
+      this.endLine();
     }
     this.previous = key;
     this.keyCount++;
   }
 
-  /** The numbers of the lines, and the function that appends each in turn, for `printWith`. It can be called once. */
+  /** The places of the lines, and the function that appends each in turn, for `printWith`. It can be called once. */
   lines(): readonly [lines: Iterable<number>, add: (piece: Piece, line: number) => void] {
-    const { ends, depths, isLast } = this;
     const text = this.text.take();
+    const endOf = (line: number): number => text.readUIntLE(line + END, END_BYTES);
     const levels: Branches[] = [];
+    function* places(): Generator<number, void> {
+      for (let line = 0; line < text.length; line = endOf(line)) {
+        yield line;
+      }
+    }
     const add = (piece: Piece, line: number): void => {
-      const depth = depths[line] as number;
+      const [isLast, depth, end] = [text[line + IS_LAST] === 1, text.readUInt32LE(line + DEPTH), endOf(line)];
       const branches = levels[depth];
       if (branches !== undefined) {
-        piece.add(isLast[line] ? branches.last : branches.middle);
+        piece.add(isLast ? branches.last : branches.middle);
       }
-      piece.add(text.subarray(ends[line - 1] ?? 0, ends[line]));
+      piece.add(text.subarray(line + HEAD_BYTES, end));
       piece.endLine();
-      if (depths[line + 1] === depth + 1) {
-        levels[depth + 1] = branchesOf(branches === undefined ? "" : branches.indent + (isLast[line] ? "   " : "│  "));
+      if (end < text.length && text.readUInt32LE(end + DEPTH) === depth + 1) {
+        levels[depth + 1] = branchesOf(branches === undefined ? "" : branches.indent + (isLast ? "   " : "│  "));
       }
     };
-    return [ends.keys(), add];
+    return [places(), add];
   }
 
   private addLine(name: Uint8Array, depth: number): void {
-    const { path } = this;
+    const { path, text } = this;
+    const bytes = text.reserve(HEAD_BYTES);
     const sibling = path[depth];
     if (sibling !== undefined) {
-      this.isLast[sibling] = false;
+      bytes[sibling + IS_LAST] = 0;
     }
     while (path.length > depth) {
       path.pop();
     }
-    path.push(this.ends.length);
-    this.text.add(printableBytes(name));
-    this.ends.push(this.text.length);
-    this.depths.push(depth);
-    this.isLast.push(true);
+    path.push(text.length);
+    bytes[text.length + IS_LAST] = 1;
+    bytes.writeUInt32LE(depth, text.length + DEPTH);
+    text.length += HEAD_BYTES;
+    text.add(printableBytes(name));
+    this.endLine();
+  }
+
+  private endLine(): void {
+    const { path, text } = this;
+    text.reserve(0).writeUIntLE(text.length, (path.at(-1) as number) + END, END_BYTES);
   }
 }
 

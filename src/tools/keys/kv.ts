@@ -9,6 +9,7 @@ import { badArgument } from "../../terminal/errors.ts";
 import { isSet, textFlag, wholeNumber } from "../../terminal/flags.ts";
 import { DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.ts";
 import { note, print } from "../../terminal/output/print.ts";
+import { isTerminal } from "../../terminal/output/screen.ts";
 import { claimStdin, readLine, readStdin } from "../../terminal/stdin.ts";
 import type { Command } from "../frame/command.ts";
 import { readDeletions } from "./changes.ts";
@@ -36,7 +37,7 @@ export const get: Command = {
     const request = rangeOf({ args, flags });
     const response = await (isSet(flags, "stream") ? readInParts(caller, request) : caller.read(LazyKV.range, request));
     await show(rangeResult(response, flags));
-    if (response.count === 0 && process.stdout.isTTY && !connection.isEtcdctl && !isSet(flags, "countOnly")) {
+    if (response.count === 0 && isTerminal() && !connection.isEtcdctl && !isSet(flags, "countOnly")) {
       note("Key not found.");
     }
   },

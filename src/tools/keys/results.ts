@@ -3,11 +3,15 @@ import { chain } from "../../base/iterables.ts";
 import { EVENT_TYPE, type Event, type KeyValue, PutResponse, WatchResponse } from "../../client/wire/etcd.ts";
 import { encode } from "../../client/wire/protobuf.ts";
 import { LazyDeletion, LazyRange, LazyTxn } from "../../connect/wire.ts";
+import { batchesOf } from "../../revert/batches.ts";
 import { type Flags, isSet } from "../../terminal/flags.ts";
 import { fieldLines, goJson, goMessage, headerLines, JsonList } from "../../terminal/output/go.ts";
 import type { Line, Result } from "../../terminal/output/print.ts";
 import { renderTextTable } from "../../terminal/output/table.ts";
-import { hexOf, printable, quote, textOf } from "../../terminal/output/text.ts";
+import { bytesOf, hexOf, printable, quote, textOf } from "../../terminal/output/text.ts";
+
+const TABLE_ROWS = 10_000;
+const TABLE_BYTES = 64 * 1024 * 1024;
 
 /** The formats of every result in this file. */
 export const FORMATS = ["simple", "json", "fields", "protobuf"];
@@ -18,14 +22,23 @@ export const HEX_FLAG = { "--hex": "print keys and values as \\x41\\x42" };
 export function rangeResult(response: LazyRange, flags: Flags): Result {
   const { header, kvs, more, count } = response;
   const cell = (bytes: Uint8Array): string => (isSet(flags, "hex") ? hexOf(bytes) : printable(textOf(bytes)));
-  const rows = (): string[][] => Array.from(kvs, ({ key, value }) => [cell(key), cell(value)]);
   return {
     simple: () => (isSet(flags, "countOnly") ? [String(count)] : pairLines(kvs, flags)),
     json: () => goMessage({ ...response, kvs: new JsonList(kvs, pairJson) }),
     fields: () => chain([headerLines(header), pairFields(kvs), fieldLines({ More: more, Count: count })]),
-    table: async () => [isSet(flags, "countOnly") ? String(count) : (await renderTextTable(["KEY", "VALUE"], rows())).trimEnd()],
+    table: () => (isSet(flags, "countOnly") ? [String(count)] : pairTable(kvs, cell)),
     protobuf: () => encode(LazyRange, response),
   };
+}
+
+/** A long table is made in parts, each with its own width of the first column. As bytes they take no room on the heap. */
+async function pairTable(pairs: Iterable<KeyValue>, cell: (bytes: Uint8Array) => string): Promise<readonly Line[]> {
+  const rows = chain([[["KEY", "VALUE"]], Iterator.from(pairs).map(({ key, value }) => [cell(key), cell(value)])]);
+  const parts: Line[] = [];
+  for (const [first = [], ...rest] of batchesOf(rows, ([key = "", value = ""]) => key.length + value.length, TABLE_ROWS, TABLE_BYTES)) {
+    parts.push(bytesOf((await renderTextTable(first, rest)).slice(0, -1)));
+  }
+  return parts;
 }
 
 /** `OK`, and the previous pair if it was asked for. */

@@ -8,6 +8,7 @@ import { Watches } from "../../client/watch/watches.ts";
 import { notWrittenAfter, writtenAt } from "../../client/wire/compares.ts";
 import { EVENT_TYPE, KV, Maintenance, NO_PUTS } from "../../client/wire/etcd.ts";
 import type { Heard, RangeOptions, Refusal, Span, Stop, StorePort, Txn, TxnAnswer, WatchRequest } from "../../revert/port.ts";
+import { Room } from "../keys/room.ts";
 
 /** A transaction is repeated for this long while the servers are away: enough for an election or a restart. */
 const RETRY_MS_MAX = 30_000;
@@ -15,6 +16,13 @@ const RETRY_MS_MAX = 30_000;
 const BEHIND_MS_MAX = 60_000;
 /** etcd drops a request for progress while the watch is behind, so it is repeated. */
 const ASK_EVERY_MS = 50;
+/** The heap for a key that is to be written, and for one whose deletion is only noted. */
+const [STEP_BYTES, NOTED_BYTES] = [1200, 300];
+
+/** For the keys of a plan, or of a watch. */
+export function roomOfRevert(itemBytes = STEP_BYTES): Room {
+  return new Room({ itemBytes, remedy: "several runs with longer prefixes" });
+}
 
 export class CallerPort implements StorePort {
   private readonly caller: Caller;
@@ -53,11 +61,19 @@ export class CallerPort implements StorePort {
     let revision = revisionFrom - 1;
     const isBehind = (): boolean => revision < progressTo;
     const asking = setInterval(() => isBehind() && watches.askProgress(), ASK_EVERY_MS).unref();
+    const room = roomOfRevert(isForHistory ? STEP_BYTES : NOTED_BYTES);
+    let deletions: Array<Heard["deletions"][number]> = [];
     try {
-      for await (const { header, events } of watches.from(request, { wantsProgress: isBehind })) {
-        revision = events.at(-1)?.kv.modRevision ?? header.revision;
-        const deletions = events.filter(({ type }) => type === EVENT_TYPE.delete);
-        yield { deletions: deletions.map(({ kv, prevKv }) => ({ key: kv.key, revision: kv.modRevision, previous: prevKv })), revision };
+      for await (const { header, events, fragment } of watches.from(request, { wantsProgress: isBehind, inParts: true })) {
+        for (const { kv, prevKv } of events.filter(({ type }) => type === EVENT_TYPE.delete)) {
+          room.take(kv.key.length);
+          deletions.push({ key: kv.key, revision: kv.modRevision, previous: prevKv });
+        }
+        if (!fragment) {
+          revision = events.at(-1)?.kv.modRevision ?? header.revision;
+          yield { deletions, revision };
+          deletions = [];
+        }
       }
     } finally {
       clearInterval(asking);

@@ -25,7 +25,7 @@ import { changeOf } from "../keys/changes.ts";
 import { absent } from "../keys/history.ts";
 import { spanOf } from "../keys/requests.ts";
 import { Bookmark } from "./bookmark.ts";
-import { CallerPort } from "./port.ts";
+import { CallerPort, roomOfRevert } from "./port.ts";
 import { explainLostWatch, keyLines, SAMPLE_KEYS, stepLines, Tally } from "./report.ts";
 
 /** Up to this many keys are shown one by one, and more in a summary. */
@@ -111,7 +111,7 @@ async function begin(job: StoreJob, port: CallerPort): Promise<Run> {
 async function planRevision(run: Run, revision: number): Promise<Planned> {
   const { job, port, span } = run;
   const deletions = new Deletions(port, span, run);
-  const plan = await planRevert(port, port.range(span, { revision }), { span, deletions }).catch(explainLostWatch);
+  const plan = await planRevert(port, port.range(span, { revision }), { span, deletions, room: roomOfRevert() }).catch(explainLostWatch);
   if (!isSet(job.flags, "prefix") && plan.leased.length > 0) {
     const key = textOf(span.key);
     const get = `synod get${flagsAgain(settingLookup(job.flags, process.env))}`;
@@ -161,7 +161,7 @@ async function carryOut(run: Run, plan: Planned): Promise<void> {
   noteKept(plan.leased, "with a lease then or now", isDry);
   noteKept(later, "written since", isDry);
   if (isDry) {
-    return await showDryRun(steps.map(changeOf));
+    return await showDryRun(steps.values().map(changeOf));
   }
   ifStdoutFails("nothing was written");
   await (steps.length <= LINES_MAX ? printEach(steps, (step) => changeLine(changeOf(step))) : print(stepLines(steps, SAMPLE_KEYS)));

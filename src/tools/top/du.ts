@@ -10,13 +10,14 @@ import { readPages } from "../../client/store/reads.ts";
 import { KV } from "../../client/wire/etcd.ts";
 import { idOf, prefixSpan, type Span } from "../../client/wire/keys.ts";
 import { methodOf } from "../../connect/admin-client.ts";
-import { EXIT, refusal } from "../../terminal/errors.ts";
-import { note, print, warn } from "../../terminal/output/print.ts";
+import { refusal } from "../../terminal/errors.ts";
+import { note, print, printEach, warn } from "../../terminal/output/print.ts";
 import { renderTable } from "../../terminal/output/table.ts";
 import { bytesOf, textOf } from "../../terminal/output/text.ts";
 import type { StoreJob } from "../frame/command.ts";
 import { narrowedText } from "../keys/browse.ts";
 import { withinRights } from "../keys/readable.ts";
+import { Room } from "../keys/room.ts";
 import { depthOf, wantsJson } from "./flags.ts";
 import { OTHERS, prefixText } from "./view.ts";
 
@@ -27,7 +28,7 @@ type Sum = { keys: number; bytes: number };
 type Folder = Sum & { readonly name: Uint8Array };
 type Query = { readonly caller: Caller; readonly prefix: Uint8Array; readonly depth: number };
 
-export async function runDu({ args: [prefix = ""], flags, caller }: StoreJob): Promise<number> {
+export async function runDu({ args: [prefix = ""], flags, caller }: StoreJob): Promise<void> {
   const depth = depthOf(flags, 0);
   const query = { caller, prefix: bytesOf(prefix), depth };
   const read = async (spans: ReadonlyArray<Required<Span>>): Promise<readonly Folder[]> => {
@@ -39,17 +40,20 @@ export async function runDu({ args: [prefix = ""], flags, caller }: StoreJob): P
   };
   const folders = await withinRights(caller, prefixSpan(query.prefix), read, (user) => note(narrowedText(user)));
   const lineOf = ({ name, keys, bytes }: Folder): string => JSON.stringify({ prefix: textOf(name), keys, bytes });
-  await print(wantsJson(flags) ? folders.map(lineOf) : [usageTable(folders)]);
-  return EXIT.ok;
+  await (wantsJson(flags) ? printEach(folders, lineOf) : print([usageTable(folders)]));
 }
 
 /** One entry for each name, the largest first. */
 async function added(pages: AsyncIterable<readonly Folder[]>): Promise<readonly Folder[]> {
+  const room = new Room({ items: "folders", itemBytes: 450, remedy: "a lower --depth or a longer prefix" });
   const sums = new Map<string, Folder>();
   for await (const page of pages) {
     for (const { name, keys, bytes } of page) {
       const id = idOf(name);
-      const sum = sums.getOrInsertComputed(id, () => ({ name: new Uint8Array(name), keys: 0, bytes: 0 }));
+      const sum = sums.getOrInsertComputed(id, () => {
+        room.take(2 * name.length);
+        return { name: new Uint8Array(name), keys: 0, bytes: 0 };
+      });
       sum.keys += keys;
       sum.bytes += bytes;
     }
