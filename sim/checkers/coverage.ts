@@ -17,7 +17,7 @@ export const RARE_SEEDS_MIN = 5000;
 const OPERATOR_RARE: readonly string[] = [
   ...["first member wiped", "initial member emptied", "restore corrected", "visit during a replay", "put beside a stalling member"],
   ...["second store while cut off", "second store reset", "second store rejoins by itself", "secret lost", "unlisted server started"],
-  "other token started",
+  ...["other token started", "one member restored"],
 ].map((name) => `operator: ${name}`);
 
 const FULL_LINKS: readonly string[] = ["linkReport", "padding", "write refused for a full link", "handover for a faster link"];

@@ -173,13 +173,38 @@ async function move(site: Site): Promise<void> {
   await site.awaitReady(to);
 }
 
-/** `snapshot save`, and later `snapshot restore` on every member. Sometimes one gets another bump at first, and two are restored again. */
+/** `snapshot save`, and later a restore on one member or all. Sometimes one gets another bump at first, and two are restored again. */
 async function restore(site: Site): Promise<void> {
   const { prng, members } = site;
   const snapshot = await saveSnapshot(site);
   await site.sleep(nextInt(prng, 0, TYPING_MS));
   const corrected = nextChance(prng, 0.5) ? shuffled(prng, members) : [];
-  await restoreAll(site, snapshot, pick(prng, [0, BUMP, undefined]), corrected);
+  const bump = pick(prng, [0, BUMP, undefined]);
+  if (corrected.length === 0 && nextChance(prng, 0.5)) {
+    await restoreOne(site, snapshot, bump);
+  } else {
+    await restoreAll(site, snapshot, bump, corrected);
+  }
+}
+
+/** `synod restore` on one member, which starts alone. The others are added with empty directories. */
+async function restoreOne(site: Site, snapshot: Snapshot, bump: number | undefined): Promise<void> {
+  const index = pick(site.prng, site.members);
+  const address = site.addressOf(index);
+  await stopAll(site);
+  site.say(`only n${index + 1} is restored`, "one member restored");
+  keepOnly(site, index);
+  site.flags.set(index, { replicas: [address], join: [] });
+  await restoreAll(site, snapshot, bump);
+  await grow(site);
+}
+
+/** The other members' machines become spares. */
+function keepOnly(site: Site, index: number): void {
+  for (const other of site.members.filter((one) => one !== index)) {
+    site.flags.delete(other);
+    site.visitors.directories.delete(other);
+  }
 }
 
 /** Without a bump, revisions must go on above all that anybody was told. */
@@ -191,8 +216,9 @@ export async function restoreAll(
 ): Promise<void> {
   const { members } = site;
   const restoreOn = async (index: number, by: number | undefined): Promise<void> => {
-    const founders = members.map((one) => site.addressOf(one));
-    const task = { file, founders, bump: by, address: site.addressOf(index), segmentBytes: site.scenario.settings.segmentBytes };
+    const founders = members.length > 1 ? members.map((one) => site.addressOf(one)) : undefined;
+    const { segmentBytes } = site.scenario.settings;
+    const task = { file, members: founders, revisions: by ?? "clock", address: site.addressOf(index), segmentBytes } as const;
     site.setDirectory(index, await restoreOnBench(benchOf(site), task));
   };
   const otherBump = bump === undefined ? 0 : bump + 1;
@@ -220,7 +246,7 @@ export async function restoreAll(
 
 /** One member becomes a cluster of its own, and the others are added with empty directories. */
 async function force(site: Site): Promise<void> {
-  const { history, directories } = site.visitors;
+  const { history } = site.visitors;
   const index = pick(site.prng, site.members);
   const from = site.now;
   const shown = await site.finish(site.visitors.get(index, KEYS[0], false));
@@ -235,10 +261,7 @@ async function force(site: Site): Promise<void> {
     throw new Violation("runbook", `no new cluster can be forced on n${index + 1}: ${result.text}`);
   }
   history.beginEra({ kept, revision: history.revision + 1 });
-  for (const other of site.members.filter((one) => one !== index)) {
-    site.flags.delete(other);
-    directories.delete(other);
-  }
+  keepOnly(site, index);
   site.setDirectory(index, result.files);
   await startAll(site);
   await grow(site);

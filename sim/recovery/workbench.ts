@@ -7,7 +7,7 @@ import { nextChance, nextInt, nextU32, type Prng, splitPrng } from "../../src/ba
 import { prepareRecovery, type Recovery, RecoveryRefused } from "../../src/core/offline/forced-recovery.ts";
 import type { Merged } from "../../src/core/offline/merge.ts";
 import { recoveryReport } from "../../src/core/offline/recovery-report.ts";
-import { restoreFounder } from "../../src/core/offline/restored-founder.ts";
+import { type RestoreRequest, restore } from "../../src/core/offline/restore.ts";
 import type { FileSystem } from "../../src/core/ports/file.ts";
 import type { Random } from "../../src/core/ports/random.ts";
 import { readDirectory } from "../../src/core/storage/directory/read-directory.ts";
@@ -39,12 +39,8 @@ export type Task = {
   readonly isAlone?: boolean;
 };
 
-/** The input of `snapshot restore` on one member. */
-export type RestoreTask = Omit<Task, "from"> & {
-  readonly file: Uint8Array;
-  readonly founders: readonly Address[];
-  readonly bump: number | undefined;
-};
+/** The input of a restore on one member. */
+export type RestoreTask = Omit<Task, "from"> & Pick<RestoreRequest, "members" | "revisions"> & { readonly file: Uint8Array };
 
 /** A finished recovery: the tool's `report`, the new directory's `files`, and the `durable` state that a start finds there. */
 export type Made = {
@@ -137,9 +133,10 @@ class Tool {
     return present(done, "nothing ends the tool before it writes");
   }
 
-  async restore(task: RestoreTask, path: string, to: string): Promise<void> {
+  async restore(task: RestoreTask, file: string, directory: string): Promise<void> {
     const { host, files } = this.run;
-    await this.finish(restoreFounder({ ...task, fileSystem: files, clock: this.clock.portOf(host), random: this.random, path, to }));
+    const tools = { fileSystem: files, clock: this.clock.portOf(host), random: this.random, segmentBytes: task.segmentBytes };
+    await this.finish(restore({ ...task, file, directory }, tools));
   }
 
   /** False if the power went meanwhile. */

@@ -10,34 +10,36 @@ import { TestClock } from "../../../sim/testing/test-clock.ts";
 import { TestDisk } from "../../../sim/testing/test-disk.ts";
 import { crc32c } from "../../base/crc32c.ts";
 import { hashBytes } from "../../base/hash64.ts";
-import { LEVEL_MAX } from "../../base/levels.ts";
+import { LEVEL_SERVING, TEST_LEVEL } from "../../base/levels.ts";
 import { SLOW } from "../../base/testing/run-settings.ts";
 import { utf8Encode } from "../../base/utf8.ts";
 import { atLevel, levelOf } from "../../paxos/terms/configuration.ts";
-import { address, slot } from "../../paxos/terms/ids.ts";
+import { address, slot, UNASSIGNED } from "../../paxos/terms/ids.ts";
 import { listUsers, onlyRoot } from "../kv/auth/listing.ts";
 import type { KvStore } from "../kv/kv-store.ts";
 import { NO_SESSION } from "../kv/model.ts";
 import { BatchBuilder } from "../kv/operations/batch.ts";
 import { encodeCommand } from "../kv/operations/command.ts";
 import { Store } from "../kv/store.ts";
-import { chunksOf, DEAF } from "../kv/testing/kit.ts";
+import { chunksOf } from "../kv/testing/kit.ts";
 import { idOf, manage, permit, storeWith } from "../kv/testing/users.ts";
 import type { FileSystem } from "../ports/file.ts";
 import { loadStore } from "../server/lifecycle/load-store.ts";
-import { takeOrigin } from "../server/lifecycle/origin.ts";
+import { jumpOf } from "../server/start/founding-jump.ts";
 import { applyEntries } from "../server/start/replay.ts";
+import { revisionSkip } from "../server/start/revision-skip.ts";
 import { writeAt } from "../storage/directory/layout.ts";
 import { FORMAT_VERSION } from "../storage/limits.ts";
 import { encodeEnd, encodeHead, hashChunks, placeOf, SNAPSHOT_HEAD_BYTES } from "../storage/snapshots/snapshot-file.ts";
 import { CONFIGURATION, openWorld, SMALL_SEGMENT, seededRandom } from "../storage/testing/storage-world.ts";
 import { checkSaved } from "./backup-check.ts";
-import { openBackup, restoreBackup } from "./backup-file.ts";
+import { openBackup } from "./backup-file.ts";
 import { type BackupPart, backupPieces } from "./backup-stream.ts";
-import { restoreFounder } from "./restored-founder.ts";
+import { type RestoreRequest, restore } from "./restore.ts";
 
 const FILE = "/backups/b";
 const ADDRESS = address("127.0.0.1:9007");
+const REQUEST: RestoreRequest = { file: FILE, directory: "/new", address: ADDRESS, revisions: "clock" };
 
 function store(keys: number): Store {
   const made = Store.empty();
@@ -100,7 +102,16 @@ const tools = (disk: TestDisk) => ({
   segmentBytes: SMALL_SEGMENT,
 });
 
-test("a backup is read back, and starts a cluster with the same state at a later revision", async () => {
+/** What a server finds in the restored directory. */
+async function openRestored(disk: TestDisk) {
+  const { storage } = await openWorld(disk, 1, { directory: "/new" });
+  const { durable } = storage;
+  const state = await loadStore(storage.snapshots, durable.snapshot ?? assert.fail("there is a snapshot"), Store.restore());
+  await storage.close();
+  return { durable, state };
+}
+
+test("a backup is read back, and becomes the disk of a founder with the same keys", async () => {
   for (const keys of [0, 30]) {
     const disk = newDisk();
     const of = store(keys);
@@ -109,22 +120,32 @@ test("a backup is read back, and starts a cluster with the same state at a later
     const { meta, bytes, store: opened } = await openBackup(fileSystem, FILE);
     assert.deepEqual([meta?.index, bytes, opened.stats().keys, opened.revision], [keys, written, keys, keys + 1]);
 
-    const restored = await restoreBackup({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS });
-    const { storage } = await openWorld(disk, 1, { directory: "/new" });
-    const { durable } = storage;
-    assert.deepEqual([durable.clusterId, durable.lineage.number, durable.replica], [restored.clusterId, 1, 1]);
-    assert.deepEqual([durable.hint, durable.promised.round], [keys + 1, 2]);
-    const { voters, roster } = durable.trimmedConfiguration ?? assert.fail("there is a configuration");
-    assert.deepEqual([voters, roster.map((one) => one.address)], [[1], [ADDRESS]]);
-    assert.equal(roster[0]?.diskId, durable.diskId);
-    const state = durable.snapshot === null ? Store.empty() : await loadStore(storage.snapshots, durable.snapshot, Store.restore());
-    assert.equal(state.stateHash(), of.stateHash());
-    const skip = durable.learned.get(slot(keys + 1));
-    state.applyBatch(keys + 1, skip?.payload ?? new Uint8Array(0), { onReply: () => {} });
-    assert.deepEqual([state.revision, state.stats().keys], [keys + 1 + 1_000_000_000, keys]);
-    await storage.close();
-    await assert.rejects(restoreBackup({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS }), /\/new: not empty/);
+    await restore(REQUEST, tools(disk));
+    const { durable, state } = await openRestored(disk);
+    const { roster } = durable.trimmedConfiguration ?? assert.fail("there is a configuration");
+    assert.deepEqual([durable.replica, roster.map((one) => [one.address, one.diskId])], [UNASSIGNED, [[ADDRESS, durable.diskId]]]);
+    assert.deepEqual([state.revision, state.stats().keys], [keys + 1, keys]);
+    await assert.rejects(restore(REQUEST, tools(disk)), /\/new: not empty/);
   }
+});
+
+test("the request decides the revisions, and restores that differ in them have different fingerprints", async () => {
+  const saved = newDisk();
+  await writeBackup(saved.fileSystem(), FILE, streamOf(partsOf(store(3))));
+  const fingerprints = new Set<string>();
+  for (const [revisions, revision, jumps] of [
+    ["clock", 4, true],
+    ["clock-unless-bumped", 4, true],
+    [0, 4, false],
+    [10, 14, false],
+  ] as const) {
+    const disk = saved.clone();
+    fingerprints.add((await restore({ ...REQUEST, revisions }, tools(disk))).fingerprint);
+    const { durable, state } = await openRestored(disk);
+    assert.deepEqual([state.revision, jumpOf(durable, state.revision, 0) !== undefined], [revision, jumps], String(revisions));
+  }
+  assert.equal(fingerprints.size, 3);
+  await assert.rejects(restore({ ...REQUEST, revisions: 2 ** 52 }, tools(saved)), /its revision 4 cannot move forward/);
 });
 
 test("a file that cannot be closed fails the reading, and hides no earlier finding", async (t) => {
@@ -141,37 +162,36 @@ test("a file that cannot be closed fails the reading, and hides no earlier findi
   await assert.rejects(openBackup(fileSystem, "/backups/other"), { kind: "foreign", finding: "this is not a backup of Synod or of etcd" });
 });
 
-test("a restore makes the newest level, and a directory of its format, whatever the level of the backup", async () => {
+test("a restore makes a directory of the serving level and its format, whatever the level of the backup", async () => {
   for (const [level, keys] of [
     [9, 0],
     [9, 3],
     [10, 3],
     [12, 3],
+    [TEST_LEVEL, 3],
   ] as const) {
-    for (const restore of [restoreBackup, restoreFounder]) {
-      const disk = newDisk();
-      await writeBackup(disk.fileSystem(), FILE, streamOf(partsOf(store(keys), atLevel(CONFIGURATION, level))));
-      await restore({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS, founders: [ADDRESS] });
-      const file = await disk.fileSystem().open("/new/synod-format", { mode: "read", durable: false });
-      assert.equal(Buffer.from(await file.read(0, 100)).toString(), `synod data directory\nformat ${FORMAT_VERSION}\n`);
-      const { storage } = await openWorld(disk, 1, { directory: "/new" });
-      assert.equal(levelOf(storage.durable.trimmedConfiguration ?? CONFIGURATION), LEVEL_MAX);
-    }
+    const disk = newDisk();
+    await writeBackup(disk.fileSystem(), FILE, streamOf(partsOf(store(keys), atLevel(CONFIGURATION, level))));
+    await restore(REQUEST, tools(disk));
+    const file = await disk.fileSystem().open("/new/synod-format", { mode: "read", durable: false });
+    assert.equal(Buffer.from(await file.read(0, 100)).toString(), `synod data directory\nformat ${FORMAT_VERSION}\n`);
+    const { durable, state } = await openRestored(disk);
+    assert.deepEqual([levelOf(durable.trimmedConfiguration ?? assert.fail()), state.stats().keys], [LEVEL_SERVING, keys]);
   }
 });
 
 test("after any sequence of restores, revisions go on above all that were given out", async () => {
   const disk = newDisk();
   let wall = Date.UTC(2030, 0, 1);
-  let count = 0;
-  /** Restores a minute after the last time, on a machine that knows nothing of that. */
-  const restore = async (path: string) => {
-    const [machine, clock] = [disk.clone(), Object.assign(new TestClock(), { wallMillis: () => wall })];
+  /** Restores and founds a cluster a minute after the last time, on a machine that knows nothing of that. */
+  const found = async (file: string) => {
+    const machine = disk.clone();
     wall += 60_000;
-    const { meta, skip } = await restoreBackup({ ...tools(machine), clock, path, to: "/new", address: ADDRESS });
-    const { storage } = await openWorld(machine, ++count, { directory: "/new" });
-    const state = await loadStore(storage.snapshots, storage.durable.snapshot ?? meta ?? assert.fail(), Store.restore());
-    applyEntries(state, [...storage.durable.learned.values()]);
+    await restore({ ...REQUEST, file }, tools(machine));
+    const { durable, state } = await openRestored(machine);
+    const jump = jumpOf(durable, state.revision, wall) ?? assert.fail("a jump is due");
+    const skip = { by: Number(jump.stepAfter(0)), warning: revisionSkip(wall, state.revision).warning };
+    applyEntries(state, [jump.batchOf(BigInt(skip.by))]);
     return { state, skip };
   };
   const save = (path: string, state: KvStore) => writeBackup(disk.fileSystem(), path, streamOf(partsOf(state)));
@@ -179,7 +199,7 @@ test("after any sequence of restores, revisions go on above all that were given 
   await save("/backups/new", store(30));
   let given = 31;
   for (const name of ["new", "new", "old", "of-new", "of-old", "old", "of-of-new"]) {
-    const { state, skip } = await restore(`/backups/${name}`);
+    const { state, skip } = await found(`/backups/${name}`);
     assert.ok(state.revision > given, `${name}: ${state.revision} after ${given}`);
     assert.deepEqual([state.compactedRevision, skip.warning], [state.revision, null]);
     given = state.revision + 60 * 100_000; // a minute under full load
@@ -187,11 +207,11 @@ test("after any sequence of restores, revisions go on above all that were given 
   }
   for (const year of [1970, 2026, 9999]) {
     wall = Date.UTC(year, 0, 1);
-    const { skip } = await restore("/backups/of-new");
+    const { skip } = await found("/backups/of-new");
     assert.deepEqual([skip.by, skip.warning?.includes("clock is wrong")], [1_000_000_000, true]);
   }
   wall = Date.UTC(2500, 0, 1);
-  assert.ok(Number.isSafeInteger(2 * (await restore("/backups/old")).state.revision));
+  assert.ok(Number.isSafeInteger(2 * (await found("/backups/old")).state.revision));
 });
 
 test("every bit of damage and every cut is refused, with the file and a remedy", SLOW, async () => {
@@ -209,7 +229,7 @@ test("every bit of damage and every cut is refused, with the file and a remedy",
     assert.match(read, at < 16 ? /^read$/ : /^\/backups\/b: .*\. (Use another backup|Start the version)/, `byte ${at}`);
     const cut = disk.clone();
     cut.inode(FILE).truncate(at);
-    await assert.rejects(restoreBackup({ ...tools(cut), path: FILE, to: "/new", address: ADDRESS }), /^StorageFailure: \/backups\/b: /);
+    await assert.rejects(restore(REQUEST, tools(cut)), /^StorageFailure: \/backups\/b: /);
     assert.throws(() => cut.directoryOf("/new"), "nothing is made of it");
   }
   await assert.rejects(openBackup(tools(disk).fileSystem, "/backups/none"), /there is no such file/);
@@ -256,24 +276,13 @@ test("a restore keeps users, hashes and the switch, and ends all tokens, also fr
   for (const store of [founded, used]) {
     const disk = newDisk();
     await writeBackup(disk.fileSystem(), FILE, streamOf(partsOf(store, { ...atLevel(CONFIGURATION, 10), origin })));
-    await restoreBackup({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS });
-    const { storage } = await openWorld(disk, 1, { directory: "/new" });
-    const { durable } = storage;
-    const state = durable.snapshot === null ? Store.empty() : await loadStore(storage.snapshots, durable.snapshot, Store.restore());
-    takeOrigin(state, durable);
-    state.applyBatch(store.appliedSlot + 1, durable.learned.get(slot(store.appliedSlot + 1))?.payload ?? new Uint8Array(0), DEAF, 10);
-    assert.deepEqual([listUsers(state.auth), state.auth.tokens.size], [listUsers(store.auth), 0]);
-    await storage.close();
+    for (const revisions of ["clock", 0, 10] as const) {
+      const machine = disk.clone();
+      await restore({ ...REQUEST, revisions }, tools(machine));
+      const { state } = await openRestored(machine);
+      assert.deepEqual([listUsers(state.auth), state.auth.tokens.size], [listUsers(store.auth), 0]);
+    }
   }
-});
-
-test("a restore on every member ends all tokens, also without a bump", async () => {
-  const used = storeWith({});
-  manage(used, { kind: "login", user: idOf(used, "root"), passwordRevision: 2, digest: "token" });
-  const disk = newDisk();
-  await writeBackup(disk.fileSystem(), FILE, streamOf(partsOf(used, atLevel(CONFIGURATION, 10))));
-  const { store } = await restoreFounder({ ...tools(disk), path: FILE, to: "/new", address: ADDRESS, founders: [ADDRESS], bump: 0 });
-  assert.deepEqual([used.auth.tokens.size, store.auth.tokens.size], [1, 0]);
 });
 
 test("a saved backup is verified only by loading it; one that does not load loses its name", async () => {

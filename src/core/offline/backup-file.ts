@@ -1,14 +1,8 @@
-/**
- * A backup file has the format of a snapshot file (docs/internals/storage.md §3). It is verified by loading its whole state, and restored as
- * the start of a new cluster. So is a snapshot of etcd.
- */
+/** Opens a backup, which has the format of a snapshot file (docs/internals/storage.md §3), or a snapshot of etcd. */
 
 import { MalformedBytes } from "../../base/bytes.ts";
 import { codeOf, firstErrorOf } from "../../base/errors.ts";
 import type { Hash64 } from "../../base/hash64.ts";
-import { LEVEL_MAX } from "../../base/levels.ts";
-import { atLevel, type Configuration, genesisConfiguration } from "../../paxos/terms/configuration.ts";
-import { type Address, type ClusterId, clusterId, replicaId, SLOT_ZERO, slot } from "../../paxos/terms/ids.ts";
 import type { SnapshotMeta } from "../../paxos/terms/message.ts";
 import { isBolt } from "../etcd-file/bolt-reader.ts";
 import type { Marks } from "../etcd-file/import.ts";
@@ -17,15 +11,10 @@ import type { KvStore } from "../kv/kv-store.ts";
 import { SnapshotFailure } from "../kv/snapshot/snapshot-format.ts";
 import { TornSessions } from "../kv/torn-sessions.ts";
 import type { File, FileSystem } from "../ports/file.ts";
-import { type RevisionSkip, revisionSkip } from "../server/start/revision-skip.ts";
-import { createDirectory, type NewDisk, refuseOccupied } from "../storage/directory/new-directory.ts";
 import { chunksOf, isMarked, readContent } from "../storage/snapshots/snapshot-file.ts";
 import { failureOf, isForbidden, StorageFailure } from "../storage/storage-failure.ts";
 import { type OpenOptions, openEtcdSnapshot } from "./etcd-snapshot.ts";
-import { firstEntries } from "./first-entries.ts";
-import { copySnapshot, draw64, type Tools } from "./forced-recovery.ts";
-import { recordsOfNewLife } from "./new-life.ts";
-import { chunksOfStore, stateOf, TORN } from "./state.ts";
+import { stateOf, TORN } from "./state.ts";
 
 export type OpenedBackup = Marks & {
   readonly kind: "synod" | "etcd";
@@ -82,17 +71,6 @@ export async function openBackup(fileSystem: FileSystem, path: string, options: 
   });
 }
 
-/** As `openBackup`, but like etcdutl it takes a file of etcd's without a checksum only with `skipHashCheck`. */
-export async function openToRestore(fileSystem: FileSystem, path: string, options: OpenOptions): Promise<OpenedBackup> {
-  const backup = await openBackup(fileSystem, path, options);
-  if (backup.kind === "etcd" && !backup.isVerified && options.skipHashCheck !== true) {
-    const finding = "it has no checksum, like the member/snap/db of a stopped etcd, and may lack the last writes of etcd's log";
-    const remedy = "If etcd can still run, use `etcdctl snapshot save`. Otherwise add --skip-hash-check.";
-    throw new StorageFailure("foreign", finding, { path, remedy });
-  }
-  return backup;
-}
-
 async function* counted(chunks: AsyncIterable<Uint8Array>, onRead: (bytes: number) => void): AsyncIterable<Uint8Array> {
   let bytes = 0;
   for await (const chunk of chunks) {
@@ -115,13 +93,6 @@ async function readMeta(file: File, path: string): Promise<SnapshotMeta> {
 
 export function notABackup(path: string, cause?: unknown): StorageFailure {
   return new StorageFailure("foreign", "this is not a backup of Synod or of etcd", { path, remedy: REMEDY_PATH, cause });
-}
-
-/** Writes the backup's store, as it is now, as the snapshot that a new directory begins with. The store must have applied a slot. */
-async function storeSnapshot(disk: NewDisk, backup: OpenedBackup, configuration: Configuration): Promise<SnapshotMeta> {
-  const { store } = backup;
-  const base = { index: slot(store.appliedSlot), chain: backup.meta?.chain ?? backup.hash, stateHash: store.stateHash(), configuration };
-  return await copySnapshot(disk, base, chunksOfStore(store));
 }
 
 /** Gives failures the remedy for a backup. Unlike a data directory, a backup cannot be replaced from other servers. */
@@ -151,36 +122,4 @@ export async function aboutBackup<T>(path: string, work: () => Promise<T>): Prom
     }
     throw failureOf(error, path, "read the backup");
   }
-}
-
-export type RestoreOptions = Tools &
-  OpenOptions & { readonly path: string; readonly to: string; readonly address: Address; readonly bump?: number | undefined };
-
-/** Creates the data directory `to` for the only voter of a new cluster with the backup's state. Rejects with a StorageFailure. */
-export async function restoreBackup(
-  options: RestoreOptions,
-): Promise<OpenedBackup & { readonly clusterId: ClusterId; readonly skip: RevisionSkip }> {
-  const { fileSystem, path, to, address, random } = options;
-  await refuseOccupied(fileSystem, to);
-  const backup = await openToRestore(fileSystem, path, options);
-  const { store } = backup;
-  const skip = revisionSkip(options.clock.wallMillis(), store.revision, options.bump);
-  const id = clusterId(draw64(random) | 1n);
-  await createDirectory({ ...options, directory: to }, async (disk) => {
-    const isEmpty = store.appliedSlot === SLOT_ZERO; // the backup of a store without writes needs no snapshot, only its origin
-    const origin = isEmpty ? backup.meta?.configuration.origin : undefined;
-    const first = atLevel(genesisConfiguration([{ address, diskId: disk.diskId }]), LEVEL_MAX);
-    const configuration = { ...first, ...(origin && { origin }) };
-    return recordsOfNewLife({
-      clusterId: id,
-      lineage: { number: 1, random: draw64(random) },
-      diskId: disk.diskId,
-      replica: replicaId(1),
-      snapshot: isEmpty ? null : await storeSnapshot(disk, backup, configuration),
-      baseConfiguration: configuration,
-      entries: firstEntries(store, skip.by),
-      round: 1,
-    });
-  });
-  return { ...backup, clusterId: id, skip };
 }

@@ -5,14 +5,13 @@ import { test } from "node:test";
 import { TestClock } from "../../../sim/testing/test-clock.ts";
 import { TestDisk } from "../../../sim/testing/test-disk.ts";
 import { concatBytes } from "../../base/bytes.ts";
-import { address } from "../../paxos/terms/ids.ts";
 import { writeStamp } from "../etcd-file/records.ts";
 import { fileOf } from "../etcd-file/testing/files.ts";
 import { Store } from "../kv/store.ts";
 import { put } from "../kv/testing/kit.ts";
 import { SMALL_SEGMENT, seededRandom } from "../storage/testing/storage-world.ts";
-import { restoreBackup } from "./backup-file.ts";
 import type { OpenOptions } from "./etcd-snapshot.ts";
+import { restore as restoreDisk } from "./restore.ts";
 
 const source = Store.empty();
 put(source, "city", "Paris");
@@ -35,13 +34,8 @@ async function restore(bytes: Uint8Array, options: OpenOptions = {}): Promise<st
   disk.inode("/saved/db").write(0, bytes, true);
   const tools = { fileSystem, clock: new TestClock(), random: seededRandom(1), segmentBytes: SMALL_SEGMENT };
   try {
-    const { store, warnings } = await restoreBackup({
-      ...tools,
-      ...options,
-      path: "/saved/db",
-      to: "/new",
-      address: address("a:1"),
-    });
+    const request = { file: "/saved/db", directory: "/new", address: "a:1", revisions: "clock", ...options } as const;
+    const { store, warnings } = await restoreDisk(request, { ...tools, ...options });
     assert.equal(store.stats().keys, 2);
     return `taken. ${warnings.join(" ")}`;
   } catch (error) {

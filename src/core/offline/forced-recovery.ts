@@ -15,22 +15,16 @@ import type { KvStore } from "../kv/kv-store.ts";
 import { SnapshotFailure } from "../kv/snapshot/snapshot-format.ts";
 import { Store } from "../kv/store.ts";
 import { TornSessions } from "../kv/torn-sessions.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { FileSystem } from "../ports/file.ts";
 import type { Random } from "../ports/random.ts";
-import type { SnapshotBase } from "../ports/snapshot-store.ts";
 import { takeOrigin } from "../server/lifecycle/origin.ts";
 import { applyEntries, levelsOf } from "../server/start/replay.ts";
 import { type RevisionSkip, revisionSkip } from "../server/start/revision-skip.ts";
 import { createDirectory, type NewDisk, refuseOccupied } from "../storage/directory/new-directory.ts";
 import { type ReadDirectory, readDirectory } from "../storage/directory/read-directory.ts";
-import { firstEntries } from "./first-entries.ts";
 import { type Merged, mergeSurvivors } from "./merge.ts";
+import { copySnapshot, firstEntries, type Tools } from "./new-disk.ts";
 import { onlyVoter, recordsOfNewLife } from "./new-life.ts";
 import { chunksOfStore, stateOf, stopsServers, TORN } from "./state.ts";
-
-/** The ports needed to create a data directory. */
-export type Tools = { readonly fileSystem: FileSystem; readonly clock: Clock; readonly random: Random; readonly segmentBytes?: number };
 
 export type RecoveryOptions = Tools & {
   /** Directories of the servers that are left, each once. */
@@ -238,17 +232,7 @@ async function firstSnapshot(disk: NewDisk, merged: Merged): Promise<SnapshotMet
   return await copySnapshot(disk, base, chunksOfStore(store));
 }
 
-/** Copies a snapshot, chunk by chunk, under the facts of `base`. */
-export async function copySnapshot(disk: NewDisk, base: SnapshotBase, chunks: AsyncIterable<Uint8Array>): Promise<SnapshotMeta> {
-  const { index, chain, stateHash, configuration } = base;
-  const writer = await disk.createSnapshot({ index, chain, stateHash, configuration });
-  for await (const chunk of chunks) {
-    await writer.push(chunk);
-  }
-  return await writer.finish();
-}
-
 /** 64 unpredictable bits. */
-export function draw64(random: Random): bigint {
+function draw64(random: Random): bigint {
   return random.bytes(8).reduce((bits, byte) => (bits << 8n) | BigInt(byte), 0n);
 }

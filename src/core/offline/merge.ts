@@ -110,7 +110,8 @@ function refuseStrangers(survivors: readonly Survivor[]): string | null {
   const own = present(survivors[0], "there is a survivor");
   for (const { name, durable } of survivors) {
     if (durable.replica === UNASSIGNED) {
-      return `${name} holds nothing: its server never belonged to a cluster. Leave it out.`;
+      const content = durable.snapshot === null ? "nothing" : "only a restored backup";
+      return `${name} holds ${content}: its server never belonged to a cluster. Leave it out.`;
     }
     const kinship = kinshipOf(own.durable, durable);
     if (kinship === "otherCluster") {

@@ -1,5 +1,5 @@
 /**
- * The first records of a disk that starts with a state, after a forced recovery or a restore (PROTOCOL §4.7). It is the only voter, has an
+ * The first records of a disk that starts with a state, after a forced recovery (PROTOCOL §4.7). It is the only voter, has an
  * unused ReplicaId, and has promised above every round seen, so that no earlier ballot can be mistaken for its own. Forged rounds are
  * ignored, since none might be left above them; the new lineage already keeps old messages out. Pure: the caller supplies the randomness.
  */

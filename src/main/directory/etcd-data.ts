@@ -6,10 +6,10 @@
 
 import { lowestAddress } from "../../base/address.ts";
 import type { RestoredMember } from "../../core/etcd-file/restored-log.ts";
+import type { RestoreRequest } from "../../core/offline/restore.ts";
 import type { FileSystem } from "../../core/ports/file.ts";
 import type { ServerConfig } from "../../core/server/terms/config.ts";
 import { StorageFailure } from "../../core/storage/storage-failure.ts";
-import { address } from "../../paxos/terms/ids.ts";
 import { NodeClock } from "../adapters/node-clock.ts";
 import { NodeRandom } from "../adapters/node-random.ts";
 import { GUARDS_EXPECTED, guardMember, holdsStore, MEMBER, MOVED_TO_ETCD, namesIn } from "./data-directory.ts";
@@ -56,7 +56,7 @@ export async function takeEtcdData(config: ServerConfig, fileSystem: FileSystem,
     });
   }
   const ifSocket = members?.length === 1 ? config.paxosAddress : []; // only a lone server may have one as its peer URL
-  const founders = members?.flatMap(({ peerUrls }) => lowestAddress(peerUrls) ?? ifSocket).map(address) ?? [];
+  const founders = members?.flatMap(({ peerUrls }) => lowestAddress(peerUrls) ?? ifSocket) ?? [];
   const own = founders[members?.findIndex(({ isOwn }) => isOwn) ?? -1];
   if (own === undefined || founders.length !== members?.length) {
     throw new StorageFailure("foreign", "this directory holds the data of etcd, which Synod cannot read", {
@@ -65,25 +65,30 @@ export async function takeEtcdData(config: ServerConfig, fileSystem: FileSystem,
         "Nothing was changed. Move a running etcd with `synod migrate` (docs/etcd/migration.md), or its snapshot with `synod snapshot restore`.",
     });
   }
-  const { restoreFounder } = await import("../../core/offline/restored-founder.ts");
+  const { restore } = await import("../../core/offline/restore.ts");
   const { NO_CHECKSUM } = await import("../../core/offline/etcd-snapshot.ts");
   const isListed = members.map(({ name, peerUrls }) => `${name}=${peerUrls}`).join() !== DEFAULT_LIST;
   const tools = { fileSystem, clock: new NodeClock(), random: new NodeRandom(), memoryBytesMax: config.maxMemoryBytes };
-  // etcd's tool has verified the checksum, and cut it off.
-  const source = { path: `${member}/snap/db`, skipHashCheck: true, isRestoredByEtcd: true, bump: bumpOf(config) };
+  const request = {
+    file: `${member}/snap/db`,
+    address: own,
+    members: isListed ? founders : undefined,
+    revisions: revisionsOf(config),
+    skipHashCheck: true, // etcd's tool has verified the checksum, and cut it off
+  };
   const notes = [`The snapshot that etcd's tool restored here was converted. Its files are in ${member}/${OLD}-*, and may be deleted.`];
   const lock = await fileSystem.lock(dataDir);
   await replaceFiles(fileSystem, member, async (to) => {
-    const { outlook, warnings } = await restoreFounder({ ...tools, ...source, to, address: own, founders, isListed });
+    const { outlook, warnings } = await restore({ ...request, directory: to }, tools);
     notes.push(outlook, ...warnings.filter((text) => text !== NO_CHECKSUM));
     await guardMember(fileSystem, to);
   }).finally(() => lock.release());
   return notes;
 }
 
-/** Undefined for the clock's step, which is what a `bump_revision` of 0 stands for. */
-function bumpOf({ bumpRevision, keepRevisions }: ServerConfig): number | undefined {
-  return bumpRevision > 0 || keepRevisions === "true" ? bumpRevision : undefined;
+/** A `bump_revision` of 0 stands for the clock. */
+function revisionsOf({ bumpRevision, keepRevisions }: ServerConfig): RestoreRequest["revisions"] {
+  return bumpRevision > 0 || keepRevisions === "true" ? bumpRevision : "clock-unless-bumped";
 }
 
 async function readMembers(fileSystem: FileSystem, folder: string): Promise<readonly RestoredMember[] | undefined> {

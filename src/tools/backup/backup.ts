@@ -52,9 +52,9 @@ function keptOf(directory: string, flags: Flags): { readonly count: number; read
 }
 
 async function verify(path: string): Promise<void> {
-  const { inspectBackup } = await import("../../main/files/last-resort.ts");
-  const facts = await inspectBackup(path, reading()).finally(clearProgress);
-  await print(describeBackup(path, facts).trimEnd().split("\n"));
+  const { loadBackup } = await import("../../main/files/offline.ts");
+  const facts = await loadBackup(path, reading()).finally(clearProgress);
+  await print(describeBackup(path, facts));
   facts.warnings.forEach(warn);
 }
 

@@ -10,7 +10,7 @@ import { dataBytesWithin, historyBytesWithin } from "../../core/server/terms/mem
 import { readDirectory } from "../../core/storage/directory/read-directory.ts";
 import { freeMemoryBytes } from "../../grpc/machine-memory.ts";
 import { NodeFileSystem } from "../../main/adapters/node-file-system.ts";
-import { restoreAsFounder } from "../../main/files/last-resort.ts";
+import { restoreDataDirectory } from "../../main/files/offline.ts";
 import { reasonOf, refusal } from "../../terminal/errors.ts";
 import { warn } from "../../terminal/output/print.ts";
 import { progressLine } from "../../terminal/output/progress.ts";
@@ -60,9 +60,9 @@ export const SYNOD: Store = {
     const { config } = member;
     // The old server still runs, and must not be starved.
     const memoryBytesMax = Math.min(config.maxMemoryBytes, freeMemoryBytes());
-    const members = { address: own.address, founders: peers.map(({ address }) => address), isListed: true };
+    const request = { file: path, directory: to, address: own.address, members: peers.map(({ address }) => address), revisions: 0 };
     const progress = { onProgress: progressLine("Loading"), onWritten: progressLine("Writing") };
-    const { store, warnings, fingerprint } = await restoreAsFounder({ path, to, bump: 0, memoryBytesMax, ...members, ...progress }, {});
+    const { store, warnings, fingerprint } = await restoreDataDirectory(request, { memoryBytesMax, ...progress });
     const room = Math.min(config.quotaBytes, dataBytesWithin(config.maxMemoryBytes));
     if (store.liveBytes >= room) {
       const problem = `the data take ${formatBytes(store.liveBytes)}, and Synod would refuse writes above ${formatBytes(room)}`;

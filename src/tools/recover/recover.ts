@@ -4,21 +4,22 @@
  */
 import { realpathSync } from "node:fs";
 import { basename, dirname, join, resolve, sep } from "node:path";
-import { parseAddress } from "../../base/address.ts";
-import { LIMITS } from "../../core/server/terms/config.ts";
+import { prepare } from "../../main/files/offline.ts";
 import { asTyped } from "../../terminal/as-typed.ts";
 import { confirm } from "../../terminal/confirm.ts";
 import { badArgument } from "../../terminal/errors.ts";
-import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.ts";
+import { isSet } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output/print.ts";
 import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
 import { interruption } from "../../terminal/signals.ts";
 import type { Job } from "../frame/command.ts";
+import { bumpOf, target } from "../restore/target.ts";
 
 export async function runRecover(job: Job): Promise<void> {
   const { flags } = job;
   const from = directories(job);
-  const { to: asked, address, bump } = target(flags);
+  const { to: asked, address } = target(flags);
+  const bump = bumpOf(flags);
   const to = realPath(asked);
   const above = from.find((path) => to === path || to.startsWith(`${path}${sep}`));
   if (above !== undefined) {
@@ -28,7 +29,6 @@ export async function runRecover(job: Job): Promise<void> {
       "a new directory elsewhere",
     );
   }
-  const { prepare } = await import("../../main/files/last-resort.ts");
   const watching = { onRead: progressLine("Reading"), onWritten: progressLine("Writing"), catchSignals: interruption };
   const recovery = await prepare(from, to, address, { ...watching, bump, salvages: isSet(flags, "salvage") }).finally(clearProgress);
   try {
@@ -63,42 +63,6 @@ function realPath(text: string): string {
     const parent = dirname(path);
     return parent === path ? path : join(realPath(parent), basename(path));
   }
-}
-
-/** The data directory to make, and the Paxos address of the server that will run on it, as the configuration lists it. */
-export function target(flags: Flags): { readonly to: string; readonly address: string; readonly bump: number | undefined } {
-  return {
-    bump: bumpOf(flags),
-    to: resolve(required(flags, "to", "a directory that does not exist yet", "--to /var/lib/synod")),
-    address: paxosAddress(required(flags, "address", "the my_paxos of the server that will run on it", "--address 10.0.0.1:9000")),
-  };
-}
-
-export function bumpOf(flags: Flags): number | undefined {
-  const bump = numberFlag(flags, "bump-revision");
-  if (bump !== undefined && bump > LIMITS.bumpRevision.max) {
-    throw badArgument(
-      `--bump-revision is ${bump}; expected at most ${LIMITS.bumpRevision.max}`,
-      "leaving it out, so that the clock decides",
-    );
-  }
-  return bump;
-}
-
-function required(flags: Flags, name: string, what: string, example: string): string {
-  const text = textFlag(flags, name);
-  if (text === undefined || text === "") {
-    throw badArgument(`--${name} is missing: ${what}`, example);
-  }
-  return text;
-}
-
-export function paxosAddress(text: string, flag = "--address"): string {
-  const address = parseAddress(text.replace(/^https?:\/\//, "")); // etcd's operators have it as a URL
-  if ("problem" in address) {
-    throw badArgument(`${flag} '${text}' ${address.problem}; expected ${address.allowed}`, `${flag} 127.0.0.1:9000`);
-  }
-  return address.canonical;
 }
 
 function nextSteps(replica: number, to: string, address: string): string {

@@ -24,8 +24,8 @@ export const restore: Command = {
   },
   notes:
     "Run it on each server with the same backup, and start them as usual. Without a file of settings, give --to, --address and --replica.\n" +
-    "With --to and --address alone, that server is the whole new cluster, and empty ones may join it. See docs/operate/backup.md.",
-  run: async ({ args: [file = ""], flags }) => (await import("./restore.ts")).runRestore(file, flags),
+    "With --to and --address alone, start that server by itself, and let empty ones join it. See docs/operate/backup.md.",
+  run: async (job) => (await import("./restore.ts")).runRestore(job),
 };
 
 export const snapshotRestore: Command = {
@@ -48,5 +48,5 @@ export const snapshotRestore: Command = {
   },
   formats: ["simple"],
   notes: "Run it on each member, with the same file. Keys, leases and users are kept. See docs/reference/restore.md.",
-  run: async ({ args: [file = ""], flags }) => (await import("./snapshot-restore.ts")).runSnapshotRestore(file, flags),
+  run: async (job) => (await import("./snapshot-restore.ts")).runSnapshotRestore(job),
 };

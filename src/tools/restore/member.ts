@@ -6,12 +6,17 @@ import { readVersion } from "../../package/root.ts";
 import type { RosterEntry } from "../../paxos/terms/configuration.ts";
 import { badArgument } from "../../terminal/errors.ts";
 import { type Flags, textFlag } from "../../terminal/flags.ts";
-import { paxosAddress, target } from "../recover/recover.ts";
+import { paxosAddress, target } from "./target.ts";
 
 export type Member = {
   readonly to: string;
   readonly address: string;
-  /** The peer addresses of the new cluster, sorted, with this one. */
+  /** Missing if the flags name only a directory and an address. */
+  readonly list?: List;
+};
+
+type List = {
+  /** The peer addresses of the new cluster, sorted, with this server's. */
   readonly members: readonly string[];
   /** Where the list is from: the flag, or a setting of the file, which may be out of date. `join` may name only some members. */
   readonly listedBy: "--replica" | "replica" | "join";
@@ -19,15 +24,14 @@ export type Member = {
 
 const REPLICA_EXAMPLE = "--replica 10.0.0.1:9000,10.0.0.2:9000,10.0.0.3:9000";
 
-/** Undefined if the flags name only a directory and an address: that server begins alone. */
-export async function memberOf(flags: Flags): Promise<Member | undefined> {
+export async function memberOf(flags: Flags): Promise<Member> {
   const config = textFlag(flags, "config");
   const listed = listedMembers(flags);
   if (config === undefined && flags["to"] === undefined) {
     throw badArgument("no server is named", "--config with its file of settings, or --to and --address");
   }
   if (config === undefined) {
-    return listed === undefined ? undefined : checked({ ...target(flags), members: listed, listedBy: "--replica" });
+    return listed === undefined ? target(flags) : withList(target(flags), { members: listed, listedBy: "--replica" });
   }
   if (flags["to"] !== undefined || flags["address"] !== undefined) {
     throw badArgument("the file of --config names the directory and the address", "leaving out --to and --address");
@@ -37,17 +41,21 @@ export async function memberOf(flags: Flags): Promise<Member | undefined> {
   const sources = { ...readSources(undefined, { config }, {}, YAML_READERS), version: readVersion(), workingDir: process.cwd() };
   const { dataDir: to, paxosAddress: address, replicas, join } = resolveServerConfig(sources).config;
   const listedBy = listed !== undefined ? "--replica" : join.length > 0 ? "join" : "replica";
-  return checked({ to, address, members: listed ?? sortedOnce([...replicas, ...join]), listedBy });
+  return withList({ to, address }, { members: listed ?? sortedOnce([...replicas, ...join]), listedBy });
 }
 
 /**
  * Files of settings often stay as they were when members come and go, so their lists may differ. They would then form no cluster, or
  * several. The backup tells which list is out of date, unless this server was no member, as on a new machine or in a drill.
  */
-export function checkMembers({ address, members, listedBy }: Member, roster: readonly RosterEntry[]): void {
+export function checkMembers({ address, list }: Member, roster: readonly RosterEntry[]): void {
+  if (list === undefined || list.listedBy === "--replica") {
+    return;
+  }
+  const { members, listedBy } = list;
   const former = sortedOnce(roster.flatMap((entry) => (entry.electable ? entry.address : [])));
   const wasMember = roster.some((entry) => entry.address === address);
-  if (listedBy === "--replica" || (listedBy === "replica" && !wasMember) || former.join() === members.join()) {
+  if ((listedBy === "replica" && !wasMember) || former.join() === members.join()) {
     return;
   }
   if (!wasMember) {
@@ -79,11 +87,11 @@ function listedMembers(flags: Flags): readonly string[] | undefined {
   return given === undefined ? undefined : members;
 }
 
-function checked(member: Member): Member {
-  if (!member.members.includes(member.address) || member.members.length > REPLICAS_MAX) {
+function withList(member: Member, list: List): Member {
+  if (!list.members.includes(member.address) || list.members.length > REPLICAS_MAX) {
     throw badArgument(`--replica must list ${member.address}, which is this server, and at most ${REPLICAS_MAX} in all`, REPLICA_EXAMPLE);
   }
-  return member;
+  return { ...member, list };
 }
 
 function sortedOnce(addresses: readonly string[]): readonly string[] {

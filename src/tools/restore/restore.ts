@@ -1,70 +1,55 @@
-/** `synod restore`: makes the data directory of one server of a new cluster from a backup. */
-
+/** `synod restore`: makes the data directory of one server of a new cluster from a backup. core/offline/restore.ts has the steps. */
 import { clientAddressBeside } from "../../api/operator/join-command.ts";
+import { counted } from "../../base/quantities.ts";
+import type { RestoreRequest } from "../../core/offline/restore.ts";
+import { restoreDataDirectory } from "../../main/files/offline.ts";
 import { quoteText } from "../../main/settings/sources/text-format.ts";
 import { asTyped } from "../../terminal/as-typed.ts";
-import { EXIT } from "../../terminal/errors.ts";
-import { type Flags, isSet } from "../../terminal/flags.ts";
-import { warn } from "../../terminal/output/print.ts";
+import { isSet } from "../../terminal/flags.ts";
+import { print, warn } from "../../terminal/output/print.ts";
 import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
 import { interruption } from "../../terminal/signals.ts";
-import { describeBackup } from "../backup/facts.ts";
 import { inputPath, reading } from "../backup/input.ts";
-import { bumpOf, target } from "../recover/recover.ts";
-import { restoreAndReport } from "./founder.ts";
-import { checkMembers, type Member, memberOf } from "./member.ts";
+import type { Job } from "../frame/command.ts";
+import { checkMembers, memberOf } from "./member.ts";
+import { bumpOf } from "./target.ts";
 
-/** Resolves to the exit status. */
-export async function runRestore(file: string, flags: Flags): Promise<number> {
+export async function runRestore({ args: [file = ""], flags }: Job): Promise<void> {
   const member = await memberOf(flags);
-  await (member === undefined ? restoreFirstServer(file, flags) : restoreMember(file, flags, member));
-  return EXIT.ok;
+  const request: RestoreRequest = {
+    file: inputPath(file),
+    directory: member.to,
+    address: member.address,
+    members: member.list?.members,
+    revisions: bumpOf(flags) ?? "clock",
+    skipHashCheck: isSet(flags, "skipHashCheck"),
+    checkRoster: (roster) => checkMembers(member, roster),
+  };
+  await restoreAndReport(request, nextSteps(request));
 }
 
-/** Every member restores the same file, and they form the cluster together. */
-async function restoreMember(file: string, flags: Flags, member: Member): Promise<void> {
-  const { to, address, members } = member;
-  const others = members.filter((one) => one !== address);
-  const next =
-    others.length > 0
-      ? `Restore the same file on ${others.join(", ")} too. Start each with its usual settings: the cluster forms once all run.`
-      : "Start the server with its usual settings.";
-  const warnings = await restoreAndReport(file, flags, {
-    to,
-    address,
-    founders: members,
-    isListed: true,
-    bump: bumpOf(flags),
-    checkRoster: (roster) => checkMembers(member, roster),
-    next,
-  });
+/** `next` tells the operator what to do with the directory. */
+export async function restoreAndReport(request: RestoreRequest, next: string): Promise<void> {
+  const watching = { ...reading(), onWritten: progressLine("Writing"), catchSignals: interruption };
+  const { store, fingerprint, outlook, warnings } = await restoreDataDirectory(request, watching).finally(clearProgress);
+  const made = `Made ${request.directory}: snapshot ${fingerprint}, revision ${store.revision}, ${counted(store.stats().keys, "key")}.`;
+  await print([made, next, outlook]);
   warnings.forEach(warn);
 }
 
-/** One server is the new cluster at once, and empty ones join it. */
-async function restoreFirstServer(file: string, flags: Flags): Promise<void> {
-  const { to, address, bump } = target(flags);
-  const path = inputPath(file);
-  const { restore } = await import("../../main/files/last-resort.ts");
-  const skipHashCheck = isSet(flags, "skipHashCheck");
-  const made = await restore(path, to, address, {
-    ...reading(),
-    bump,
-    skipHashCheck,
-    onWritten: progressLine("Writing"),
-    catchSignals: interruption,
-  }).finally(clearProgress);
-  const inQuotes = quoteText(to).replace(/["$`\\]/g, "\\$&");
-  process.stdout.write(
-    asTyped(`${describeBackup(path, made)}Made ${to}: the only voter of the new cluster ${made.clusterId}. Revisions go on at ${made.revision + made.skip.by}. Now:
-  1. Start it, with a my_addr of your choice, and itself alone as replica:
+function nextSteps({ directory, address, members }: RestoreRequest): string {
+  if (members !== undefined) {
+    const others = members.filter((one) => one !== address);
+    return others.length > 0
+      ? `Restore the same file on ${others.join(", ")} too. Start each with its usual settings: the cluster forms once all run.`
+      : "Start the server with its usual settings.";
+  }
+  const inQuotes = quoteText(directory).replace(/["$`\\]/g, "\\$&");
+  return asTyped(`  1. Start it, with a my_addr of your choice, and itself alone as replica:
      synod server "my_addr:'${clientAddressBeside(address, 0)}' my_paxos:'${address}' data_dir:${inQuotes} replica:'${address}'"
   2. Start other servers with empty data directories and --join ${address}
      They join by themselves: do not restore the file on them.
      With etcd's flags, use --initial-cluster-state existing instead of --join.
   A backup has no settings. Add the old cluster's settings for TLS to each command, or strangers get in.
-  If it had a quorum setting, give each server that one too.
-`),
-  );
-  [...made.warnings, made.skip.warning].filter((text) => text !== null).forEach(warn);
+  If it had a quorum setting, give each server that one too.`);
 }

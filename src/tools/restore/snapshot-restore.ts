@@ -1,17 +1,19 @@
 /** `synod snapshot restore`: etcdutl's command. It is run on each member, and the members then form one cluster. */
 
+import type { RestoreRequest } from "../../core/offline/restore.ts";
 import type { ServerConfig } from "../../core/server/terms/config.ts";
 import { findAlias } from "../../main/alias.ts";
 import { resolveServerConfig } from "../../main/settings/server-config.ts";
 import { readSources } from "../../main/settings/sources/read-sources.ts";
 import { readVersion } from "../../package/root.ts";
-import { badArgument, EXIT } from "../../terminal/errors.ts";
+import { badArgument } from "../../terminal/errors.ts";
 import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.ts";
 import { warn } from "../../terminal/output/print.ts";
-import { restoreAndReport } from "./founder.ts";
+import { inputPath } from "../backup/input.ts";
+import type { Job } from "../frame/command.ts";
+import { restoreAndReport } from "./restore.ts";
 
-/** Resolves to the exit status. */
-export async function runSnapshotRestore(file: string, flags: Flags): Promise<number> {
+export async function runSnapshotRestore({ args: [file = ""], flags }: Job): Promise<void> {
   const bump = numberFlag(flags, "bump-revision");
   if ((bump ?? 0) > 0 !== isSet(flags, "markCompacted")) {
     throw badArgument(
@@ -19,17 +21,28 @@ export async function runSnapshotRestore(file: string, flags: Flags): Promise<nu
       "leaving both out, so that the clock decides, or --bump-revision 1000000000 --mark-compacted",
     );
   }
-  const { dataDir: to, paxosAddress: address, replicas: founders } = await memberOf(flags);
-  const isListed = String(flags["initialCluster"] ?? "") !== "";
-  const next =
-    founders.length > 1
-      ? `Restore the same file on each of ${founders.join(", ")}, and start them. The cluster forms once all of them run.`
-      : `Start the server on it. It forms a cluster ${isListed ? "alone" : "with the servers that its settings list, which need the same snapshot"}.`;
-  const warnings = await restoreAndReport(file, flags, { to, address, founders, isListed, bump, next });
-  [...warnings, textFlag(flags, "walDir") ? "--wal-dir is ignored: Synod keeps its log in the data directory." : null]
-    .filter((text) => text !== null)
-    .forEach(warn);
-  return EXIT.ok;
+  const { dataDir, paxosAddress, replicas } = await memberOf(flags);
+  const request: RestoreRequest = {
+    file: inputPath(file),
+    directory: dataDir,
+    address: paxosAddress,
+    members: String(flags["initialCluster"] ?? "") === "" ? undefined : replicas,
+    revisions: bump ?? "clock",
+    skipHashCheck: isSet(flags, "skipHashCheck"),
+  };
+  await restoreAndReport(request, nextStep(request));
+  if (textFlag(flags, "walDir")) {
+    warn("--wal-dir is ignored: Synod keeps its log in the data directory.");
+  }
+}
+
+function nextStep({ members }: RestoreRequest): string {
+  if (members === undefined) {
+    return "Start the server on it. It forms a cluster with the servers that its settings list, which need the same snapshot.";
+  }
+  return members.length > 1
+    ? `Restore the same file on each of ${members.join(", ")}, and start them. The cluster forms once all of them run.`
+    : "Start the server on it. It forms a cluster alone.";
 }
 
 /** Reads the flags as a server does, so that both find the same addresses. The defaults are etcdutl's, which ignores ETCD_* variables. */

@@ -3,6 +3,7 @@
 import { errorText } from "../../core/kv/error.ts";
 import { FIRST_KEY, OPEN_END, REVISION_NOW } from "../../core/kv/model.ts";
 import { compactRevisionOf, PairsHash } from "../../core/kv/versions/pairs-hash.ts";
+import { loadBackup } from "../../main/files/offline.ts";
 import { refusal } from "../../terminal/errors.ts";
 import { numberFlag } from "../../terminal/flags.ts";
 import { fieldLines } from "../../terminal/output/go.ts";
@@ -14,7 +15,6 @@ import type { Job } from "../frame/command.ts";
 
 export async function runHashkv({ args: [file = ""], flags, show }: Job): Promise<void> {
   const revision = numberFlag(flags, "rev") ?? REVISION_NOW;
-  const { loadBackup } = await import("../../main/files/last-resort.ts");
   const { store, warnings } = await loadBackup(inputPath(file), reading()).finally(clearProgress);
   const hasher = new PairsHash();
   const scan = store.openRange({ key: FIRST_KEY, rangeEnd: OPEN_END, revision }, (pair) => hasher.add(pair));

@@ -1,5 +1,6 @@
 /** `synod snapshot status`: etcdutl's command, for a file of either store. Backup jobs read its output. */
 
+import { inspectSnapshot } from "../../main/files/offline.ts";
 import { fieldLines, framedTable } from "../../terminal/output/go.ts";
 import { warn } from "../../terminal/output/print.ts";
 import { clearProgress } from "../../terminal/output/progress.ts";
@@ -8,7 +9,6 @@ import { sizeText } from "../endpoint.ts";
 import type { Job } from "../frame/command.ts";
 
 export async function runSnapshotStatus({ args: [file = ""], show }: Job): Promise<void> {
-  const { inspectSnapshot } = await import("../../main/files/last-resort.ts");
   const { hash, revision, keys, bytes, version, warnings } = await inspectSnapshot(inputPath(file), reading()).finally(clearProgress);
   const row = [hash.toString(16), revision, keys, sizeText(bytes), version];
   const result = {

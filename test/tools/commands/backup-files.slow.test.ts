@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { prepare, restore, restoreAsFounder } from "../../../src/main/files/last-resort.ts";
+import { prepare, restoreDataDirectory } from "../../../src/main/files/offline.ts";
 import { withCluster } from "../../support/cluster.ts";
 import { ending, runProgram, SYNOD, spawnSynod } from "../../support/processes.ts";
 import { until } from "../../support/wait.ts";
@@ -43,7 +43,7 @@ test("backups through pipes, packed, and interrupted", async (t) => {
       assert.match(await output("cat etcd.gz | synod snapshot status -"), /^\w+, 3, 1, /);
       assert.match(await output("synod snapshot status etcd.gz -w json"), /,"version":""}\n/);
       assert.match(await output("gzip -dc etcd.gz | synod snapshot restore /dev/stdin --data-dir a"), /revision 3, 1 key\./);
-      assert.match(await output("synod restore - --to b --address 127.0.0.1:1 < own.gz"), facts);
+      assert.match(await output("synod restore - --to b --address 127.0.0.1:1 < own.gz"), /revision 3, 1 key\./);
     });
 
     await cluster.step(t, "hashkv gives both formats the hash of the server", async () => {
@@ -80,12 +80,10 @@ test("backups through pipes, packed, and interrupted", async (t) => {
       const out = join(cluster.folder, "out");
       mkdirSync(out);
       const [path, to, address] = [join(cwd, "own.gz"), join(out, "new", "data"), server.paxosAddress];
-      await assert.rejects(restore(path, to, address, interruptedAt(1000)), /^Error: interrupted$/);
-      await assert.rejects(
-        restoreAsFounder({ path, to, address, founders: [address], bump: 0 }, interruptedAt(1000)),
-        /^Error: interrupted$/,
-      );
-      const recovery = await prepare([join(cwd, "b")], to, address, interruptedAt(1000));
+      const request = { file: path, directory: to, address, revisions: 0 };
+      await assert.rejects(restoreDataDirectory(request, interruptedAt(1000)), /^Error: interrupted$/);
+      await output(`cp -r ${server.dataDir} stopped`);
+      const recovery = await prepare([join(cwd, "stopped")], to, address, interruptedAt(1000));
       await assert.rejects(recovery.carryOut(), /^Error: interrupted$/);
       await recovery.release();
 

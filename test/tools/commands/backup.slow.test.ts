@@ -88,7 +88,6 @@ test("backup under load, verify, restore, join", async (t) => {
           60_000,
         );
         assert.ok(status.revision >= revision + 1_000_000_000n, `revision ${status.revision}, it was ${revision}`);
-        assert.match(made.stdout, new RegExp(status.clusterId));
         await before.verifyContents(restored);
         for (let i = 0; i < LARGE_KEYS; i++) {
           assert.equal((await restored.get(`large ${i}`))?.length, LARGE_BYTES);

@@ -1,5 +1,5 @@
-/** `synod restore --config` on clusters whose files of settings have aged, and `synod backup --keep` among other files. */
-import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
+/** `synod restore` without a list, and with files of settings that have aged, and `synod backup --keep` among other files. */
+import { deepEqual, doesNotMatch, equal, match, notEqual, ok } from "node:assert/strict";
 import { readdirSync, renameSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
@@ -50,6 +50,70 @@ test("a cluster that has grown from one server is restored under its usual files
     ok((await revisionAt(desk)) > 1e13);
     await desk.stopAll();
   }
+});
+
+/** A desk with the backup `monday`, and no server that runs. */
+async function withBackup(): Promise<Desk> {
+  const desk = await Desk.create();
+  await serve(desk, 1, "replica: $P1");
+  await desk.repeat("synod put a 1");
+  await desk.run("synod backup monday").finally(() => desk.stopAll());
+  await desk.run("rm -r d1 f1");
+  return desk;
+}
+
+function restoreOn(desk: Desk, ...servers: readonly number[]): Promise<string> {
+  return desk.run(servers.map((at) => `rm -rf d${at} f${at}; synod restore monday --to d${at} --address $P${at}`).join("; "));
+}
+
+async function writeAt(desk: Desk, at: number): Promise<{ cluster_id: number; revision: number }> {
+  return JSON.parse(await desk.repeat(`synod put b 1 -w json --endpoints $C${at}`)).header;
+}
+
+test("a server that is restored without a list serves alone, is joined by empty ones, and then starts with join", async () => {
+  await using desk = await withBackup();
+  await restoreOn(desk, 1);
+  match(await desk.fails("synod recover --from d1 --to new --address $P1 --yes"), /holds only a restored backup/);
+  await serve(desk, 1, "replica: $P1");
+  const first = await writeAt(desk, 1);
+  await serve(desk, 2, "join: $P1");
+  await desk.shows("synod status", /Voters: 1, 2\./);
+  desk.start(`etcd --name c --data-dir d3 --listen-client-urls http://$C3 --advertise-client-urls http://$C3 \
+    --listen-peer-urls http://$P3 --initial-advertise-peer-urls http://$P3 \
+    --initial-cluster a=http://$P1,b=http://$P2,c=http://$P3 --initial-cluster-state existing`);
+  await desk.shows("synod status", /Voters: 1, 2, 3\./);
+  equal(await desk.repeat("synod get a --endpoints $C3"), "a\n1\n");
+
+  await desk.stopAll();
+  await serve(desk, 1, "join: $P2");
+  await serve(desk, 2, "join: $P1");
+  const last = await writeAt(desk, 1);
+  equal(last.cluster_id, first.cluster_id);
+
+  await desk.stopAll();
+  await restoreOn(desk, 1);
+  await serve(desk, 1, "replica: $P1");
+  const again = await writeAt(desk, 1);
+  notEqual(again.cluster_id, first.cluster_id);
+  ok(again.revision > last.revision, "a second restore of the file repeats no revision");
+});
+
+test("servers that are each restored without a list never form two clusters if their settings name each other", async () => {
+  await using desk = await withBackup();
+  await restoreOn(desk, 1, 2);
+  await serve(desk, 1, "replica: [$P1, $P2]");
+  await serve(desk, 2, "replica: [$P1, $P2]");
+  equal((await writeAt(desk, 1)).cluster_id, (await writeAt(desk, 2)).cluster_id);
+
+  await desk.stopAll();
+  await restoreOn(desk, 1, 2);
+  await serve(desk, 1, "replica: $P1");
+  await writeAt(desk, 1);
+  await serve(desk, 2, "join: $P1");
+  await desk.shows(
+    "synod put b 2 --endpoints $C2 --command-timeout 1s",
+    /has a restored snapshot, but \S+ is a member of a cluster already/,
+  );
 });
 
 test("the status of a restore that has missed a server names each way out, and the restore can be given up", {

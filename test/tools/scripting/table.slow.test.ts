@@ -21,7 +21,7 @@ const STACK = /\n\s+at /;
 const user = await User.create();
 await Promise.all(Array.from({ length: 400 }, (_, at) => user.db.put(`large/${at}`, "x".repeat(200))));
 const shared = new Script(user);
-await shared.output("synod backup backup; synod restore backup --to stopped --address 127.0.0.1:1");
+await shared.output(`synod backup backup; cp -r ${user.cluster.server(0).dataDir} stopped`);
 {
   using archiver = shared.start("exec synod archive run archive");
   await archiver.prints(/base/);

@@ -45,12 +45,12 @@ test("etcd refuses each kind of directory that Synod makes", { skip }, () =>
     await host.run(`etcdutl snapshot restore s.db --data-dir founder
       synod restore s.db --to restored --address 127.0.0.1:$P0
       synod recover --from d --to recovered --address 127.0.0.1:$P0 --yes
-      synod recover --from restored --to flat --address 127.0.0.1:$P0 --yes
-      test -f recovered/member/synod-format; test -f flat/synod-format
+      test -f recovered/member/synod-format
       $REAL/etcdutl snapshot restore s.db --data-dir converted`);
     assert.equal(await cityOf(host, `${START} --data-dir converted`), "Paris");
     assert.equal(await cityOf(host, `${START} --data-dir recovered`), "Rome");
     assert.equal(await cityOf(host, "synod server --my-addr :$C0 --my-paxos :$P0 --replica :$P0 --data-dir own"), "");
+    await host.run("synod recover --from own --to flat --address 127.0.0.1:$P0 --yes; test -f flat/synod-format");
     for (const directory of ["d", "founder", "restored", "recovered", "flat", "converted", "own"]) {
       await etcdRefuses(host, directory);
     }

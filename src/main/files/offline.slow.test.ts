@@ -8,14 +8,14 @@ import { test } from "node:test";
 import { fileOf } from "../../core/etcd-file/testing/files.ts";
 import { Store } from "../../core/kv/store.ts";
 import { put } from "../../core/kv/testing/kit.ts";
-import { inspectBackup } from "./last-resort.ts";
+import { loadBackup } from "./offline.ts";
 
 test("a large snapshot is taken, and one wrong byte anywhere is told as a wrong checksum", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "synod-test-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const inspect = (bytes: Uint8Array) => {
     writeFileSync(join(folder, "db"), bytes);
-    return inspectBackup(join(folder, "db"), {});
+    return loadBackup(join(folder, "db"), {});
   };
   const store = Store.empty();
   for (let i = 0; i < 97; i++) {
@@ -25,8 +25,8 @@ test("a large snapshot is taken, and one wrong byte anywhere is told as a wrong 
   const snapshot = Buffer.concat([database, createHash("sha256").update(database).digest()]);
   let threads = 0;
   process.once("worker", (worker) => worker.once("message", () => threads++));
-  const { keys, isVerified } = await inspect(snapshot);
-  assert.deepEqual([keys, isVerified, threads], [97, true, 1]);
+  const { store: loaded, isVerified } = await inspect(snapshot);
+  assert.deepEqual([loaded.stats().keys, isVerified, threads], [97, true, 1]);
   // The first of these also fails the import, and sooner.
   for (const at of [snapshot.indexOf("key 0") - 1, snapshot.lastIndexOf("xxxx"), database.length - 1]) {
     await assert.rejects(inspect(Buffer.from(snapshot).fill(0xff, at, at + 1)), /does not match its checksum/, `byte ${at}`);
