@@ -40,10 +40,8 @@ export async function clientOptions(flags: Flags, address?: string, need?: Admin
 /** The connection of a command that calls the Admin service. A secret that does not come first is the spare of `AdminClient`. */
 export async function operatorOptions(flags: Flags, need: AdminNeed = "root"): Promise<ConnectionOptions & AdminOptions> {
   const options = await clientOptions(flags, undefined, need);
-  if (options.secret !== undefined) {
-    return need === "secret" ? { ...options, login: undefined } : options; // a login needs a quorum
-  }
-  return { ...options, spareSecret: (await secrets()).spareSecret(flags, process.env) };
+  const { spareSecret } = await secrets();
+  return { ...options, spareSecret: options.secret === undefined ? spareSecret(flags, process.env) : undefined };
 }
 
 /**

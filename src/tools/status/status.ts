@@ -3,6 +3,7 @@
 import { type Asker, gatherStatus, probing, runs, type ServerRow } from "../../api/operator/gather.ts";
 import { judge } from "../../api/operator/health.ts";
 import { causeCodesOf, failedBy, hasServerCode } from "../../client/calls/call-error.ts";
+import { hasCode } from "../../client/checks.ts";
 import { StoreError } from "../../client/error.ts";
 import { type AdminClient, refusalOf } from "../../connect/admin-client.ts";
 import { toCliError } from "../../connect/synod-failures.ts";
@@ -19,6 +20,9 @@ import { renderStatus } from "./view.ts";
 export async function runStatus(job: AdminJob): Promise<number> {
   const admin = await job.admin("status");
   const rows = await gatherStatus(probing(askerOf(admin)), admin.options.endpoints);
+  if (rows.every(({ failure }) => hasCode(failure, "unsupported"))) {
+    throw rows[0]?.failure; // servers answer, but they are not Synod's
+  }
   const health = judge(rows);
   const wanted = textFlag(job.flags, "writeOut");
   const format = wanted === "json" || wanted === "simple" ? wanted : "table";

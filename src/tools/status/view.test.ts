@@ -112,3 +112,10 @@ test("the sentence about a removed endpoint is printed once", () => {
   const rows = [row(1), row(2), row(3), silent(4)];
   assert.equal(renderStatus(rows, judge(rows), PLAIN).match(/take it out of the endpoints/g)?.length, 1);
 });
+
+test("a server's text brings no colours of its own into the table", () => {
+  const rows = [row(1, { version: "\x1b[8mhidden", blocked: "\x1b[8mhidden" })];
+  const text = renderStatus(rows, judge(rows), PLAIN);
+  assert.ok(text.includes("hidden"));
+  assert.ok(!text.includes("\x1b"));
+});

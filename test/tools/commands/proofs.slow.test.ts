@@ -81,6 +81,7 @@ test("a store with users", (t) => {
       ["member promote 1 --user ann:pw", "none", 4, "kept", /permission denied/],
       ["member promote 1 --user ann:pw", "ours at home", 0, "shown", /votes already/],
       ["member promote 1 --user root:wrong", "ours in a variable", 2, "kept", /authentication failed/],
+      ["console --user root:wrong", "ours at home", 2, "shown", /authentication failed/],
       ["backup 1.backup --user ann:pw", "another's at home", 4, "shown", /^(?![\s\S]*fingerprint).*permission denied/],
       ["backup 2.backup --user root:wrong", "ours at home", 2, "kept", /authentication failed/],
       ["backup 3.backup", "ours at home", 0, "shown", /verified/],

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { withCluster } from "../../support/cluster.ts";
 import { ROOT, SECRET, synod } from "../../support/processes.ts";
+import { lacks, withServers } from "../../support/stores.ts";
 import { PATIENCE_MS, until } from "../../support/wait.ts";
 import { checkLooks, LACKS_BROWSER, tokenOf, withBrowser } from "../console/browser.ts";
 
@@ -18,6 +19,14 @@ function fileOf(name: string, text: string): string {
   writeFileSync(join(folder, name), text, { mode: 0o600 });
   return join(folder, name);
 }
+
+test("etcd answers, but has no such status", { skip: lacks("etcd") }, () =>
+  withServers("etcd", { size: 1 }, async ({ endpoints }) => {
+    const { status, stdout, stderr } = await synod(["status", "--endpoints", endpoints.join()]);
+    deepEqual([status, stdout], [4, ""]);
+    match(stderr, /does not know this call/);
+  }),
+);
 
 test("a login without a quorum", async (t) => {
   const settings = { root_password_file: fileOf("password", "pw"), bcrypt_cost: 4, request_timeout_ms: 1000 };
