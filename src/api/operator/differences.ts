@@ -4,8 +4,6 @@ import type { ServerRow } from "./gather.ts";
 
 /** Stand for a value that is not told, such as a path, and for the default. */
 const [SET, UNSET] = ["set", "not set"];
-/** Servers of 0.7.0 tell these, but not that they belong to the cluster. */
-const LISTS_OF_OLDER_SERVERS = ["client_names", "client_cert_hosts"];
 
 /** The servers that answer, by the id of their cluster. */
 export function clustersOf(rows: readonly ServerRow[]): ReadonlyMap<string, readonly ServerRow[]> {
@@ -66,7 +64,7 @@ export function demandsOf({ status, lacksTls }: ServerRow): readonly string[] | 
 /** One warning for each way in which the servers of a cluster are divided. `isCovered`: another warning is about that setting. */
 function differentValues(rows: readonly ServerRow[], isCovered: (name: string) => boolean): readonly string[] {
   const answers = rows.flatMap(({ status }) => status ?? []);
-  const all = new Set([...answers.flatMap(({ clusterSettings }) => clusterSettings), ...LISTS_OF_OLDER_SERVERS]);
+  const all = new Set(answers.flatMap(({ clusterSettings }) => clusterSettings));
   const divisions = new Map<string, readonly string[]>();
   for (const name of [...all].filter((one) => !isCovered(one))) {
     if (differIn(name, answers)) {

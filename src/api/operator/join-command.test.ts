@@ -22,6 +22,7 @@ test("joinCommand keeps clients on loopback, quotes a list, and leaves lists tha
       paxosAddress: "10.0.0.1:9000",
       clientAddress: "127.0.0.1:8000",
       access: { client_names },
+      clusterSettings: ["client_names"],
     }),
   ) as [StatusResponse, StatusResponse];
   match(joinCommand(view, "10.0.0.4:9000", false), / --my-addr 127\.0\.0\.1:8000 --client-names 'Ann Lee'$/);
