@@ -9,9 +9,10 @@ import { headerOf, owesInform } from "../replica.ts";
 import type { Effect, Event } from "../terms/effect.ts";
 import { diskId } from "../terms/ids.ts";
 import type { Header, Message } from "../terms/message.ts";
-import { describeEffect, describeEvent, describeMessage, describePledge, type Naming } from "../views/describe.ts";
+import { describeMessage, type Naming } from "../views/describe.ts";
 import { checkRead, createHistory, readFloor } from "./invariants/cluster.ts";
 import { type ScriptedHooks, ScriptedServer } from "./scripted-server.ts";
+import { describeEffect, describeEvent, describePledge } from "./steps/describe.ts";
 import { addressOf, type Limits, nameOf, optionsOf } from "./transcript-servers.ts";
 
 /** A message on its way. */

@@ -11,7 +11,8 @@ import type { Effect } from "../terms/effect.ts";
 import { address, clusterId, replicaId, slot } from "../terms/ids.ts";
 import type { Header, Message } from "../terms/message.ts";
 import { randomMessage } from "../testing/random-message.ts";
-import { describeBatch, describeEffect, describeEvent, describeMessage, type Naming } from "./describe.ts";
+import { describeEffect, describeEvent } from "../testing/steps/describe.ts";
+import { describeBatch, describeMessage, type Naming } from "./describe.ts";
 
 const PLAIN_NAMING: Naming = { address: (named) => named, replica: (replica) => `replica ${replica}` };
 const NAMING: Naming = { address: (named) => named.slice(0, named.indexOf(":")), replica: (replica) => `n${replica}` };
