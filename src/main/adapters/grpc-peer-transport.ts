@@ -24,7 +24,7 @@ export const PEER_MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
 export const STRAY_END_MS = 100;
 
 /** How long a start waits for a member that may be too old. */
-const PROBE_MS = 3000;
+export const PROBE_MS = 3000;
 
 /** Headers of a stream. Servers that do not know them ignore them. */
 const TO = "synod-to";

@@ -46,17 +46,17 @@ export async function releaseOf(commit: keyof typeof FACTS): Promise<Release> {
 /** 0.8.0 runs at level 10 if it has restored a snapshot in etcd's format. */
 export const RESTORED_RELEASE: Release = { ...(await releaseOf("49cc86ab")), name: "0.8.0 at level 10", level: 10, format: 8 };
 
-export type Build = "old" | "new";
+/** The release with which the cluster began, this checkout, or another release. */
+export type Build = "old" | "new" | Release;
 export type Mixed = { readonly cluster: Cluster; start(index: number, build: Build): void };
 
 /** Runs `body` with a cluster whose servers all run `release` at first, and all vote. */
 export function withRelease(release: Release, options: ClusterOptions, body: (mixed: Mixed) => Promise<void>): Promise<void> {
-  const upgraded = new Set<number>();
-  const commandOf = ([node = "", ours = "", ...args]: readonly string[], index: number) => [
-    node,
-    upgraded.has(index) ? ours : release.program,
-    ...args,
-  ];
+  const builds = new Map<number, Build>();
+  const commandOf = ([node = "", ours = "", ...args]: readonly string[], index: number) => {
+    const build = builds.get(index) ?? "old";
+    return [node, build === "new" ? ours : (build === "old" ? release : build).program, ...args];
+  };
   const isRestored = release === RESTORED_RELEASE;
   // No voter loses its vote. Releases below level 10 lack the setting `quorum`, under which those who join still get one.
   const settings = { ...(isRestored ? { quorum: "majority" } : { remove_after_ms: 0 }), ...options.settings };
@@ -69,7 +69,7 @@ export function withRelease(release: Release, options: ClusterOptions, body: (mi
     await cluster.awaitVoters(indices);
     assert.equal((await cluster.statusOf(await cluster.awaitCoordinator())).level, release.level);
     const start = (index: number, build: Build): void => {
-      build === "new" ? upgraded.add(index) : upgraded.delete(index);
+      builds.set(index, build);
       cluster.start(index);
     };
     await body({ cluster, start });

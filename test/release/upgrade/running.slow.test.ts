@@ -1,6 +1,6 @@
 /**
- * One server is upgraded while its cluster still runs below level 13, as Helm does unasked. Beside releases up to 0.4.0 it refuses, and beside
- * later ones it takes part. UPGRADE_KILLS=N repeats the kill -9 during the rise on N clusters.
+ * One server is upgraded while its cluster still runs below level 13, as Helm does unasked. It refuses beside releases up to 0.8.0, and in no
+ * other case. UPGRADE_KILLS=N repeats the kill -9 during the rise on N clusters.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -8,13 +8,27 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { splitAddress } from "../../../src/base/address.ts";
 import { LEVEL_MAX } from "../../../src/base/levels.ts";
 import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
 import { FORMAT_VERSION } from "../../../src/core/storage/limits.ts";
 import type { Cluster } from "../../support/cluster.ts";
+import { Relay } from "../../support/relay.ts";
 import { RELEASES } from "../../support/release.ts";
 import { useDefaultTimeouts } from "../../support/timeouts.ts";
-import { formatsOf, handOver, type Mixed, RESTORED_RELEASE, releaseOf, run, succeeds, underLoad, withRelease } from "./mixed-cluster.ts";
+import {
+  type Build,
+  formatsOf,
+  handOver,
+  type Mixed,
+  RESTORED_RELEASE,
+  releaseOf,
+  run,
+  runBy,
+  succeeds,
+  underLoad,
+  withRelease,
+} from "./mixed-cluster.ts";
 
 useDefaultTimeouts();
 
@@ -22,6 +36,8 @@ const { UPGRADE_KILLS = "1" } = process.env;
 /** Snapshots are frequent and no log is kept, so a server that was away needs one. */
 const OPTIONS = { size: 3, settings: { snapshot_every_slots: 20, keep_slots: 0, keep_bytes: 0, segment_bytes: "4MiB" } };
 const RISE_MS_MAX = 60_000;
+const TOO_OLD = /still runs a release before 0\.5\.0/;
+const LEVEL_9 = await releaseOf("3278735");
 const GATE = { skip: RESTORED_RELEASE.skip };
 const FULL = { skip: ONLY_IN_FULL || RESTORED_RELEASE.skip };
 
@@ -39,17 +55,18 @@ async function levelOf(cluster: Cluster): Promise<number> {
   return (await cluster.statusOf(await cluster.awaitCoordinator())).level;
 }
 
-async function checkRefusal({ cluster, start }: Mixed, writes: () => Promise<unknown>): Promise<void> {
+async function checkRefusal({ cluster, start }: Mixed, writes: () => Promise<unknown>, old: Build, reason: RegExp): Promise<void> {
   const server = cluster.server(await cluster.awaitCoordinator());
   await writes();
   await server.stop();
   const [before, logged] = [contentsOf(server.dataDir), server.log.length];
   start(server.index, "new");
   assert.notEqual((await server.ended()).status, 0);
-  assert.match(server.log.slice(logged), /a release before 0\.5\.0.*Stop all servers, then start this release on each/s);
+  assert.match(server.log.slice(logged), reason);
+  assert.match(server.log.slice(logged), /Stop all servers, then start this release on each/);
   assert.deepEqual(contentsOf(server.dataDir), before);
   await writes();
-  start(server.index, "old");
+  start(server.index, old);
   await cluster.awaitCoordinator();
   await writes();
 }
@@ -60,62 +77,125 @@ for (const commit of RELEASES.slice(0, RELEASES.indexOf("c147493d"))) {
     withRelease(release, OPTIONS, async (mixed) => {
       const { cluster } = mixed;
       if (commit !== RELEASES[0]) {
-        return await underLoad(t, cluster, (writes) => checkRefusal(mixed, writes));
+        return await underLoad(t, cluster, (writes) => checkRefusal(mixed, writes, "old", TOO_OLD));
       }
       // The first release lacks etcd's API, which the load speaks.
       let keys = 0;
-      await checkRefusal(mixed, async () => {
+      const write = async (): Promise<void> => {
         await cluster.awaitCoordinator();
         await cluster.nativeClient().put(`key ${keys++}`, "value");
-      });
+      };
+      await checkRefusal(mixed, write, "old", TOO_OLD);
       assert.equal(Number((await cluster.awaitEqual()).keys), keys);
     }),
   );
 }
 
-/** Restarts a server with this checkout, and writes through it. */
-async function upgrade({ cluster, start }: Mixed, index: number): Promise<void> {
-  await cluster.server(index).stop();
-  start(index, "new");
-  await cluster.awaitCoordinator();
-  await cluster.clientOf(index).put(`upgraded-${index}`, "yes");
+function stopAll(cluster: Cluster): Promise<unknown> {
+  return Promise.all(cluster.servers.map((server) => server.stop()));
 }
 
-test("beside 0.8.0 at level 10 with a member down, a new server raises the level as coordinator", GATE, (t) =>
+/** Writes so much that a server that is away needs a snapshot. */
+async function outrun(cluster: Cluster): Promise<void> {
+  const { snapshotSlot } = await cluster.statusOf(await cluster.awaitCoordinator());
+  const load = cluster.load({ writers: 1, name: "outrun", through: [0] });
+  await cluster.awaitStatus(0, "further snapshots", (status) => status.snapshotSlot > snapshotSlot + 100n);
+  await load.stop();
+}
+
+/** Waits until server `index` takes writes at the newest level, and checks that it got there by a snapshot. */
+async function awaitCaughtUp(cluster: Cluster, index: number): Promise<void> {
+  await cluster.awaitStatus(index, "the newest level", ({ level }) => level === LEVEL_MAX);
+  await cluster.clientOf(index).put("caught up", "yes");
+  assert.match(cluster.server(index).log, /"code":"snapshot-loaded"/);
+}
+
+for (const commit of ["c147493d", "17c6ce29", "2444eee6", "49cc86ab"] as const) {
+  const release = await releaseOf(commit);
+  test(`beside ${release.name} at level 9 a new server refuses`, { skip: LEVEL_9.skip || release.skip }, (t) =>
+    withRelease(LEVEL_9, OPTIONS, async (mixed) => {
+      const { cluster, start } = mixed;
+      await stopAll(cluster);
+      for (const { index } of cluster.servers) {
+        start(index, release);
+      }
+      await cluster.awaitCoordinator();
+      await underLoad(t, cluster, (writes) => checkRefusal(mixed, writes, release, /still runs 0\.[5-8]\.0 at level 9/));
+    }),
+  );
+}
+
+test("beside 0.8.0 at level 10 a new server refuses, and starts once that release has finished its upgrade", GATE, (t) =>
   withRelease(RESTORED_RELEASE, OPTIONS, (mixed) =>
     underLoad(t, mixed.cluster, async (writes) => {
       const { cluster, start } = mixed;
-      await cluster.server(1).kill();
+      await checkRefusal(mixed, writes, "old", /still runs 0\.8\.0 at level 10/);
+      await succeeds(runBy(RESTORED_RELEASE, "upgrade", "finish", "--endpoints", cluster.endpoints.join()));
       await cluster.server(2).stop();
       start(2, "new");
-      await cluster.statusOf(2);
-      await handOver(cluster, 2);
-      await writes();
-      assert.equal(await levelOf(cluster), LEVEL_MAX);
-      start(1, "old"); // it learns of the rise from a snapshot
-      await cluster.awaitStatus(1, "the newest level", ({ level }) => level === LEVEL_MAX);
-      await upgrade(mixed, 0);
-      await upgrade(mixed, 1);
-      await writes();
-      assert.deepEqual(new Set(formatsOf(cluster)), new Set([FORMAT_VERSION]));
+      await cluster.awaitCoordinator();
+      await cluster.clientOf(2).put("upgraded", "yes");
     }),
   ),
 );
 
-test("a new follower has a coordinator of 0.8.0 raise the level from 10, and can then be rolled back", FULL, (t) =>
-  withRelease(RESTORED_RELEASE, OPTIONS, (mixed) =>
-    underLoad(t, mixed.cluster, async (writes) => {
-      const { cluster, start } = mixed;
-      await handOver(cluster, 0);
-      await upgrade(mixed, 2);
-      assert.equal(await levelOf(cluster), LEVEL_MAX);
+for (const first of ["new", await releaseOf("bc4b4688")] as const) {
+  const name = first === "new" ? "this checkout" : first.name;
+  const skip = LEVEL_9.skip || (first !== "new" && first.skip);
+  test(`a new server starts beside ${name} at level 9, and needs its snapshot for the rise`, { skip }, () =>
+    withRelease(LEVEL_9, OPTIONS, async ({ cluster, start }) => {
       await cluster.server(2).stop();
-      start(2, "old");
-      for (const index of [2, 1, 0]) {
-        await cluster.awaitCoordinator();
-        await writes();
-        await upgrade(mixed, index);
-      }
+      await outrun(cluster);
+      await stopAll(cluster);
+      start(0, first);
+      assert.equal((await cluster.statusOf(0)).level, 9);
+      start(2, "new");
+      await awaitCaughtUp(cluster, 2);
+      await cluster.awaitEqual();
+    }),
+  );
+}
+
+test("a new server whose directory has missed the rise starts beside 0.8.0, and takes its snapshot", FULL, () =>
+  withRelease(RESTORED_RELEASE, OPTIONS, async ({ cluster, start }) => {
+    for (const build of ["new", "old"] as const) {
+      await stopAll(cluster);
+      start(0, build);
+      start(1, build);
+      await cluster.awaitStatus(0, "the newest level", ({ level }) => level === LEVEL_MAX);
+      await outrun(cluster);
+    }
+    start(2, "new");
+    await awaitCaughtUp(cluster, 2);
+    await cluster.awaitEqual();
+  }),
+);
+
+test("a server of another cluster at a member's address for clients does not stop a new server", FULL, (t) =>
+  withRelease(RESTORED_RELEASE, OPTIONS, ({ cluster, start }) =>
+    withRelease(RESTORED_RELEASE, { size: 1 }, async (other) => {
+      await stopAll(cluster);
+      const relay = await Relay.to(other.cluster.server(0).clientAddress, splitAddress(cluster.server(0).clientAddress).port);
+      t.after(() => relay.close());
+      start(2, "new");
+      await cluster.statusOf(2);
+      assert.ok(relay.handshakes > 0, "that server was asked");
+    }),
+  ),
+);
+
+test("servers of 0.8.0 that start after a new one follow the rise, once that one coordinates", FULL, (t) =>
+  withRelease(RESTORED_RELEASE, OPTIONS, ({ cluster, start }) =>
+    underLoad(t, cluster, async (writes) => {
+      await stopAll(cluster);
+      start(2, "new");
+      await cluster.statusOf(2);
+      start(0, "old");
+      await handOver(cluster, 2);
+      await writes();
+      assert.equal(await levelOf(cluster), LEVEL_MAX);
+      start(1, "old");
+      await awaitCaughtUp(cluster, 1);
     }),
   ),
 );
@@ -129,41 +209,17 @@ test("`upgrade finish` takes servers of 0.8.0 from level 10 to 13, as `status` s
   }),
 );
 
-// Of five servers, one can restart while another is down, and the coordinator stays.
-test("with a member down, a new server follows 0.8.0 at level 10, and 0.8.0 loads its snapshot from below the rise", FULL, () =>
-  withRelease(RESTORED_RELEASE, { size: 5, settings: { ...OPTIONS.settings, snapshot_every_slots: 200 } }, async ({ cluster, start }) => {
-    await handOver(cluster, 0);
-    await cluster.server(4).kill();
-    await cluster.server(2).stop();
-    start(2, "new");
-    await cluster.awaitStatus(2, "the remedy", ({ warnings }) => /upgrade that server, or bring all members back/.test(warnings.join()));
-    await cluster.server(3).kill(); // every quorum now needs the new server
-    const load = cluster.load({ writers: 1, name: "below", through: [0] });
-    const { snapshotSlot } = await cluster.awaitStatus(2, "a snapshot", (status) => status.snapshotSlot > 0n);
-    await load.stop();
-    assert.equal((await cluster.awaitEqual()).level, RESTORED_RELEASE.level);
-    await Promise.all([0, 1].map((index) => cluster.server(index).kill()));
-    for (const index of [3, 4]) {
-      start(index, "old"); // only the new server has what they lack
-    }
-    await cluster.awaitStatus(4, "the snapshot", (status) => status.snapshotSlot === snapshotSlot);
-    await handOver(cluster, 2);
-    await cluster.awaitStatus(4, "the newest level", ({ level }) => level === LEVEL_MAX);
-    await cluster.awaitEqual();
-    await load.verifyContents(cluster.clientOf(4));
-  }),
-);
-
 for (let round = 0; round < Number(UPGRADE_KILLS); round++) {
-  test(`kill -9 while a coordinator of 0.8.0 raises the level for a new server, round ${round + 1}`, FULL, (t) =>
+  test(`kill -9 during the rise, round ${round + 1}`, FULL, (t) =>
     withRelease(RESTORED_RELEASE, OPTIONS, ({ cluster, start }) =>
       underLoad(t, cluster, async (writes) => {
-        await handOver(cluster, 0);
-        await cluster.server(2).stop();
-        start(2, "new");
+        await stopAll(cluster);
+        for (const { index } of cluster.servers) {
+          start(index, "new");
+        }
         // Later rounds strike later: while the members pin, while the entry is decided, while it is settled.
         const deadline = AbortSignal.timeout(RISE_MS_MAX);
-        while (!formatsOf(cluster).slice(0, 2).includes(FORMAT_VERSION)) {
+        while (!formatsOf(cluster).includes(FORMAT_VERSION)) {
           await delay(0, undefined, { signal: deadline });
         }
         await delay(Math.floor(round / 2) * 2);
