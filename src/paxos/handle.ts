@@ -18,7 +18,7 @@ import { announceMemory, forgetDeadFounders, greet, sayHello, tryFound } from ".
 import { HELLO_MS } from "./membership/hello-timing.ts";
 import { tickMoving } from "./membership/moving.ts";
 import { leaveWhenDue, noteConfiguration, takeLeave } from "./membership/reconfiguration.ts";
-import { askToRise, tickRising } from "./membership/rising.ts";
+import { tickRising } from "./membership/rising.ts";
 import { persistDecided } from "./membership/settling.ts";
 import { forgetStrangers } from "./membership/strangers.ts";
 import { answerNewServer, resendGenesis } from "./membership/welcome.ts";
@@ -154,7 +154,6 @@ function onTick(state: ReplicaState, out: Outbox): void {
   if (state.now >= state.nextPingAt) {
     resendGenesis(state, out);
     remindPeers(state, out);
-    askToRise(state, out);
     sendPing(state, out, false);
   }
   tickResend(state, out);

@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { present } from "../base/assert.ts";
-import { crc32c } from "../base/crc32c.ts";
 import { chainHash, ZERO_HASH } from "../base/hash64.ts";
+import { crc32 } from "../base/native.ts";
 import { blockedSentence, type ReplicaState, step } from "./replica.ts";
 import { lifeOf } from "./safety/peers.ts";
 import { type Ballot, ballot, ROUND_LEAP_MAX } from "./terms/ballot.ts";
@@ -115,7 +115,7 @@ function answers(state: ReplicaState): readonly Message[] {
     { kind: "accepted", ballot: bears, slots: [index], boot: 1 },
     { kind: "catchUpReply", from: index, entries: [FORGED], decided: index, chain: CHAIN, highestRound: 1 },
     { kind: "snapshotOffer", meta },
-    { kind: "snapshotChunk", index, chunk: 0, bytes: FORGED.payload, crc: crc32c(FORGED.payload) },
+    { kind: "snapshotChunk", index, chunk: 0, bytes: FORGED.payload, crc: crc32(FORGED.payload) },
     { kind: "readIndexReply", life, id: 1, ballot: bears, index },
     { kind: "changeReply", life, id: 1, slot: index, refusal: null },
     { kind: "settleAck", epoch: 1, slot: index },

@@ -69,12 +69,13 @@ test("beside a coordinator that stays below the level, a server reads, holds its
   match(await probe(), /risen from level 9 to 13/);
   const snapshotSlot = (): number => cluster.server(upgraded).replicaStatus().snapshotSlot;
   equal(snapshotSlot(), 0);
-  match(await cluster.outcomeOf(cluster.put(upgraded, "k", "lost", 2000)), /risen from level 9 to 13.*every member.*Nothing was written/);
+  match(await cluster.outcomeOf(cluster.put(upgraded, "k", "lost", 2000)), /risen from level 9 to 13.*Nothing was written/);
 
   const held = cluster.put(upgraded, "k", "held", 20_000);
-  await startAs(cluster, 2, LEVEL_MIN);
+  cluster.kill(old);
+  await startAs(cluster, 2, LEVEL_SERVING);
   equal(await cluster.outcomeOf(held), "ok");
-  equal(cluster.server(old).replicaStatus().level, LEVEL_SERVING);
+  equal(cluster.server(upgraded).replicaStatus().level, LEVEL_SERVING);
   await cluster.until(() => snapshotSlot() > 0);
   equal(await probe(), "takes writes");
 });

@@ -4,7 +4,6 @@
  * many replies or chunks under way as keep its link busy.
  */
 import { present } from "../../base/assert.ts";
-import { crc32c } from "../../base/crc32c.ts";
 import { crc32 } from "../../base/native.ts";
 import { installSnapshot, learnEntries } from "../safety/learner.ts";
 import { awaitsSnapshot, isLoading, needsSnapshot } from "../safety/log.ts";
@@ -376,8 +375,7 @@ function isWorthLeaving(state: ReplicaState, receiving: Receiving): boolean {
 /** Stores the requested chunk, or asks again if its checksum is wrong. */
 export function onSnapshotChunk(state: ReplicaState, out: Outbox, { index, chunk, bytes, crc }: SnapshotChunk): void {
   const receiving = present(state.catchUp.receiving, "a chunk is let in while its snapshot is being received");
-  // Releases up to 0.8.0 send a CRC-32C while their cluster is at level 9.
-  if (crc32(bytes) !== crc && crc32c(bytes) !== crc) {
+  if (crc32(bytes) !== crc) {
     requestChunks(state, out, [chunk]);
     return;
   }

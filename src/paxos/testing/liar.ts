@@ -2,8 +2,9 @@
  * Members that lie within the form: messages at random whose fields are mostly what the victim knows or waits for, so that they get past
  * the door and deep into the rules. Paxos is not Byzantine: a liar may harm data. It must not end a server (PROTOCOL §1.10).
  */
-import { crc32c } from "../../base/crc32c.ts";
+
 import { chainHash, type Hash64 } from "../../base/hash64.ts";
+import { crc32 } from "../../base/native.ts";
 import { nextChance, nextInt, type Prng } from "../../base/prng.ts";
 import { MESSAGE_KIND } from "../codec/message-codec.ts";
 import type { ReplicaState } from "../replica.ts";
@@ -57,7 +58,7 @@ function coherent(prng: Prng, state: ReplicaState, { peer, message }: { readonly
       return { ...message, from: next, entries, chain };
     }
     case "snapshotChunk":
-      return { ...message, chunk: state.catchUp.receiving?.owed.values().next().value ?? 0, crc: crc32c(message.bytes) };
+      return { ...message, chunk: state.catchUp.receiving?.owed.values().next().value ?? 0, crc: crc32(message.bytes) };
     case "promise": {
       const parts = nextInt(prng, 1, 3);
       const known = { decided: nextChance(prng, 0.9) ? state.decided : next, replyId: { boot: 1, counter: nextInt(prng, 1, 4) } };

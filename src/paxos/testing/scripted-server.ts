@@ -5,8 +5,8 @@
  */
 import { assert, present, unreachable } from "../../base/assert.ts";
 import { ByteReader, ByteWriter, concatBytes } from "../../base/bytes.ts";
-import { crc32c } from "../../base/crc32c.ts";
 import { chainHash, type Hash64, hashBytes, ZERO_HASH } from "../../base/hash64.ts";
+import { crc32 } from "../../base/native.ts";
 import { readHash, writeHash } from "../codec/message-fields.ts";
 import { foundersConfiguration } from "../membership/restored.ts";
 import { createReplica, type ReplicaOptions, type ReplicaState, snapshotBase, step } from "../replica.ts";
@@ -283,7 +283,7 @@ export class ScriptedServer {
   private sendChunk({ to, header, index, chunk }: Extract<Effect, { kind: "sendChunk" }>): void {
     const bytes = this.disk.snapshots.get(index)?.chunks.get(chunk);
     if (bytes !== undefined) {
-      this.hooks.send(this, [to], header, { kind: "snapshotChunk", index, chunk, bytes, crc: crc32c(bytes) });
+      this.hooks.send(this, [to], header, { kind: "snapshotChunk", index, chunk, bytes, crc: crc32(bytes) });
     }
   }
 
