@@ -46,13 +46,12 @@ export async function releaseOf(commit: keyof typeof FACTS): Promise<Release> {
 /** 0.8.0 runs at level 10 if it has restored a snapshot in etcd's format. */
 export const RESTORED_RELEASE: Release = { ...(await releaseOf("49cc86ab")), name: "0.8.0 at level 10", level: 10, format: 8 };
 
-/** The release with which the cluster began, this checkout, or another release. */
-export type Build = "old" | "new" | Release;
-export type Mixed = { readonly cluster: Cluster; start(index: number, build: Build): void };
+export type Build = "old" | "new";
+export type Mixed = { readonly cluster: Cluster; start(index: number, build: Build | Release): void };
 
 /** Runs `body` with a cluster whose servers all run `release` at first, and all vote. */
 export function withRelease(release: Release, options: ClusterOptions, body: (mixed: Mixed) => Promise<void>): Promise<void> {
-  const builds = new Map<number, Build>();
+  const builds = new Map<number, Build | Release>();
   const commandOf = ([node = "", ours = "", ...args]: readonly string[], index: number) => {
     const build = builds.get(index) ?? "old";
     return [node, build === "new" ? ours : (build === "old" ? release : build).program, ...args];
@@ -68,7 +67,7 @@ export function withRelease(release: Release, options: ClusterOptions, body: (mi
     cluster.start(...indices);
     await cluster.awaitVoters(indices);
     assert.equal((await cluster.statusOf(await cluster.awaitCoordinator())).level, release.level);
-    const start = (index: number, build: Build): void => {
+    const start = (index: number, build: Build | Release): void => {
       builds.set(index, build);
       cluster.start(index);
     };

@@ -22,6 +22,7 @@ import {
   handOver,
   type Mixed,
   RESTORED_RELEASE,
+  type Release,
   releaseOf,
   run,
   runBy,
@@ -55,7 +56,12 @@ async function levelOf(cluster: Cluster): Promise<number> {
   return (await cluster.statusOf(await cluster.awaitCoordinator())).level;
 }
 
-async function checkRefusal({ cluster, start }: Mixed, writes: () => Promise<unknown>, old: Build, reason: RegExp): Promise<void> {
+async function checkRefusal(
+  { cluster, start }: Mixed,
+  writes: () => Promise<unknown>,
+  old: Build | Release,
+  reason: RegExp,
+): Promise<void> {
   const server = cluster.server(await cluster.awaitCoordinator());
   await writes();
   await server.stop();
