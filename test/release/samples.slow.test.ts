@@ -47,6 +47,7 @@ async function withServer<T>(options: ServerOptions, body: (caller: Caller) => P
 /** The directory knows its server by the address of that day, which is now only advertised. `format` asks for the session too. */
 async function checkDirectory(dataDir: string, written: Written, format?: number): Promise<void> {
   const options = { dataDir, myPaxos: written.address, paxosListen: [`127.0.0.1:${port}`] };
+  const guard = existsSync(join(dataDir, "member/synod-format")) ? "member/snap" : "member";
   const before = await withServer(options, async (caller) => {
     await checkContents(caller, written);
     if (format !== undefined) {
@@ -61,7 +62,7 @@ async function checkDirectory(dataDir: string, written: Written, format?: number
   });
   assert.equal(before.at(-1)?.value, "today");
   assert.deepEqual(await withServer({ ...options, dataLayout: "member" }, pairsAt), before);
-  assert.ok(statSync(join(dataDir, "member")).isFile(), "the data stays where it is, and etcd is kept out");
+  assert.ok(statSync(join(dataDir, guard)).isFile(), "the data stays where it is, and etcd is kept out");
 }
 
 /** A restore and a recovery compact the history on purpose (docs/reference/restore.md). */
@@ -153,7 +154,7 @@ test("what 0.2.0 wrote with a wrong state hash is rescued", async (t) => {
     await command("restore", at("backup"), "--to", at("restored"), "--address", address);
     await checkDirectory(at("restored"), then);
     await command("snapshot", "restore", at("backup"), "--data-dir", at("founder"), "--initial-advertise-peer-urls", `http://${address}`);
-    await checkDirectory(at("founder/member"), then);
+    await checkDirectory(at("founder"), then);
   });
   await t.test("a damaged copy of it is refused", async () => {
     const bytes = readFileSync(at("backup"));
