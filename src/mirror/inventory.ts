@@ -3,7 +3,7 @@ import type { Caller } from "../client/calls/caller.ts";
 import { readPages } from "../client/store/reads.ts";
 import { type KeyValue, KV, Lease } from "../client/wire/etcd.ts";
 import { idOf, prefixSpan } from "../client/wire/keys.ts";
-import { badInput, fileFailure } from "../terminal/errors.ts";
+import { badInput, fileFailure, refusal } from "../terminal/errors.ts";
 import { decodeLines } from "../terminal/input/decode.ts";
 import { bytesOf } from "../terminal/output/text.ts";
 import { writeWhole } from "../terminal/output/whole-file.ts";
@@ -75,7 +75,7 @@ export async function saveInventory({ items, ...head }: Inventory, path: string,
   const { stat } = process.getBuiltinModule("node:fs/promises");
   const existing = await stat(path).catch(() => undefined);
   if (existing !== undefined && !(existing.isFile() && (existing.size === 0 || (await isInventory(path).catch(() => false))))) {
-    throw badInput(`${path} exists, and was not written by compare --save`, "another file name");
+    throw refusal(`${path} exists, and was not written by compare --save`, "another file name");
   }
   let count = 0;
   async function* pieces(): AsyncGenerator<string> {

@@ -6,7 +6,7 @@ import { EXIT, refusal } from "../terminal/errors.ts";
 import { textFlag } from "../terminal/flags.ts";
 import { fieldLines, goMessage, headerLines } from "../terminal/output/go.ts";
 import { print, type Result } from "../terminal/output/print.ts";
-import { askAt, CLUSTER_FLAG, endpointsOf, orNote } from "./endpoint.ts";
+import { askAt, CLUSTER_FLAG, endpointsOf, Round } from "./endpoint.ts";
 import type { Command, Group, StoreJob } from "./frame/command.ts";
 
 const formats = ["simple", "json", "fields"];
@@ -51,16 +51,14 @@ export const defrag: Command = {
 
 /** Gives the exit status. */
 export async function defragment(job: StoreJob): Promise<number> {
-  let status: number = EXIT.ok;
-  for (const endpoint of await endpointsOf(job)) {
+  const round = new Round(await endpointsOf(job));
+  for (const endpoint of round.endpoints) {
     const member = `etcd member[${endpoint}]`;
-    if ((await orNote(`defragment ${member}`, askAt(job, endpoint, Upkeep.defragment, {}))) === undefined) {
-      status = EXIT.error;
-    } else {
+    if ((await round.orNote(`defragment ${member}`, askAt(job, endpoint, Upkeep.defragment, {}))) !== undefined) {
       await print([`Finished defragmenting ${member}`]);
     }
   }
-  return status;
+  return round.end();
 }
 
 /** Synod's directory has no unused space. One of etcd may have, so it must not get a success. */

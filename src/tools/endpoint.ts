@@ -62,13 +62,13 @@ const status: Command = {
   flags: CLUSTER_FLAG,
   formats,
   async run(job) {
-    const { all, exitCode } = await askAll(job, "status", (endpoint) => askAt(job, endpoint, Maintenance.status, {}));
+    const { all, round } = await askAll(job, "status", (endpoint) => askAt(job, endpoint, Maintenance.status, {}));
     await job.show({
       ...rowsResult(STATUS_HEADINGS, all.map(statusRow)),
       json: () => all.map(statusJson),
       fields: () => all.flatMap(statusFields),
     });
-    return exitCode;
+    return round.end();
   },
 };
 
@@ -80,7 +80,7 @@ const hashkv: Command = {
   formats,
   async run(job) {
     const revision = numberFlag(job.flags, "rev") ?? 0;
-    const { all, exitCode } = await askAll(job, "hash", (endpoint) => askAt(job, endpoint, Upkeep.hashKv, { revision }));
+    const { all, round } = await askAll(job, "hash", (endpoint) => askAt(job, endpoint, Upkeep.hashKv, { revision }));
     await job.show({
       ...rowsResult(
         ["ENDPOINT", "HASH"],
@@ -93,7 +93,7 @@ const hashkv: Command = {
           "",
         ]),
     });
-    return exitCode;
+    return round.end();
   },
 };
 
@@ -160,15 +160,36 @@ function alarmsText(job: StoreJob, endpoint: string): Promise<string | undefined
 /** The answers of all servers that gave one, each with its endpoint. */
 async function askAll<T extends object>(job: StoreJob, what: string, ask: (endpoint: string) => Promise<T>) {
   const answerOf = async (endpoint: string) => ({ ...(await ask(endpoint)), endpoint });
-  const endpoints = await askedEndpoints(job);
-  const answers = await Promise.all(endpoints.map((endpoint) => orNote(`get the ${what} of endpoint ${endpoint}`, answerOf(endpoint))));
-  const all = answers.filter((answer) => answer !== undefined);
-  return { all, exitCode: all.length === answers.length ? EXIT.ok : EXIT.error };
+  const round = new Round(await askedEndpoints(job));
+  const answers = await Promise.all(round.endpoints.map((one) => round.orNote(`get the ${what} of endpoint ${one}`, answerOf(one))));
+  return { all: answers.filter((answer) => answer !== undefined), round };
 }
 
-/** One server's answer, or undefined after a note that `action` failed: the other servers are still asked. */
-export function orNote<T>(action: string, answer: Promise<T>): Promise<T | undefined> {
-  return answer.catch((error: unknown) => void note(`Failed to ${action} (${messageOf(error)})`));
+/** One question to each of several servers. If one fails, the others are still asked. */
+export class Round {
+  readonly endpoints: readonly string[];
+  private readonly failures: unknown[] = [];
+
+  constructor(endpoints: readonly string[]) {
+    this.endpoints = endpoints;
+  }
+
+  /** One server's answer, or undefined after a note that `action` failed. */
+  orNote<T>(action: string, answer: Promise<T>): Promise<T | undefined> {
+    return answer.catch((error: unknown) => {
+      this.failures.push(error);
+      note(`Failed to ${action} (${messageOf(error)})`);
+      return undefined;
+    });
+  }
+
+  /** The exit status. If every server has failed, it throws as a request to one would: the password may be wrong. */
+  end(): number {
+    if (this.failures.length > 0 && this.failures.length === this.endpoints.length) {
+      throw this.failures[0];
+    }
+    return this.failures.length === 0 ? EXIT.ok : EXIT.error;
+  }
 }
 
 /** Rows as lines with commas, or as a table. */

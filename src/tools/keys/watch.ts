@@ -1,4 +1,5 @@
 /** `watch`: prints changes until Ctrl-C ends the process. It must print each change once, whichever servers fail. */
+import { hasServerCode } from "../../client/calls/call-error.ts";
 import { hasCode, isPassing, isRefusedByAll } from "../../client/checks.ts";
 import { StoreError } from "../../client/error.ts";
 import type { Event, WatchResponse } from "../../client/wire/etcd.ts";
@@ -91,7 +92,8 @@ async function follow(job: StoreJob, { args, flags, afterDashes }: Input, takeQu
     if (job.connection.isEtcdctl && !isReadable && hasCode(error, "compacted") && (error as StoreError).cause !== undefined) {
       await inTurn(() => job.show(watchResult((error as StoreError).cause as WatchResponse, job.flags)));
     }
-    throw error instanceof StoreError && !isPassing(error) && !isRefusedByAll(error) ? endedByServer(error) : error;
+    const isLockedOut = isRefusedByAll(error) || hasServerCode(error, "auth-failed");
+    throw error instanceof StoreError && !isPassing(error) && !isLockedOut ? endedByServer(error) : error;
   }
 }
 

@@ -7,7 +7,7 @@ import { isSet, oneOf, textFlag } from "../../terminal/flags.ts";
 import { fieldLines, goMessage, headerLines } from "../../terminal/output/go.ts";
 import type { Result } from "../../terminal/output/print.ts";
 import { quote } from "../../terminal/output/text.ts";
-import { askAt, endpointsOf, orNote, rowsResult } from "../endpoint.ts";
+import { askAt, endpointsOf, Round, rowsResult } from "../endpoint.ts";
 import type { Command, Group, StoreJob } from "../frame/command.ts";
 
 const formats = ["simple", "json"];
@@ -103,14 +103,16 @@ export const moveLeader: Command = {
   async run(job) {
     const id = idOf(job);
     const endpoints = await endpointsOf(job);
+    const round = new Round(endpoints);
     for (const endpoint of endpoints) {
-      const status = await orNote(`get the status of endpoint ${endpoint}`, askAt(job, endpoint, Maintenance.status, {}));
+      const status = await round.orNote(`get the status of endpoint ${endpoint}`, askAt(job, endpoint, Maintenance.status, {}));
       if (status !== undefined && status.leader === status.header.memberId) {
         const response = await job.caller.at(endpoint, Membership.moveLeader, { id });
         const line = `Leadership transferred from ${status.leader.toString(16)} to ${id.toString(16)}`;
         return await job.show({ simple: () => [line], json: () => goMessage(response) });
       }
     }
+    round.end();
     throw badArgument(`no leader endpoint given at [${endpoints.join(" ")}]`, "synod endpoint status --cluster");
   },
 };

@@ -12,6 +12,7 @@ import { asTyped } from "../../terminal/as-typed.ts";
 import { CliError, EXIT, refusal, renderError } from "../../terminal/errors.ts";
 import { isSet } from "../../terminal/flags.ts";
 import { note, print, printText } from "../../terminal/output/print.ts";
+import { isTerminal } from "../../terminal/output/screen.ts";
 import { onStdoutFailure } from "../../terminal/output/stdout.ts";
 import { renderTable } from "../../terminal/output/table.ts";
 import { harmless } from "../../terminal/output/text.ts";
@@ -47,7 +48,7 @@ const PLAIN_REPORTS: Readonly<Reports> = {
 };
 
 /** Requests to stop: the first is graceful, the second immediate. */
-type Stops = { readonly asked: AbortController; readonly hurry: AbortController; isTerminalGone: boolean };
+type Stops = { readonly asked: AbortController; readonly hurry: AbortController; isTerminalGone: boolean; isPipeClosed: boolean };
 
 /** Runs until the user leaves or a signal comes. Resolves to the exit status. */
 export async function runUp(job: Job): Promise<number> {
@@ -102,7 +103,7 @@ export async function runUp(job: Job): Promise<number> {
   if (endedAlone) {
     throw refusal("no server is left running", `the logs, such as ${plan.servers[0]?.logFile}`);
   }
-  return exitCode;
+  return stops.isPipeClosed ? EXIT.io : exitCode;
 }
 
 type ServeContext = {
@@ -188,7 +189,7 @@ async function stopCluster(cluster: Cluster, stops: Stops): Promise<void> {
 
 /** The first signal asks to stop, any further one to hurry. */
 function listenForStops(): Stops {
-  const stops: Stops = { asked: new AbortController(), hurry: new AbortController(), isTerminalGone: false };
+  const stops: Stops = { asked: new AbortController(), hurry: new AbortController(), isTerminalGone: false, isPipeClosed: false };
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
     process.on(signal, () => (stops.asked.signal.aborted ? stops.hurry : stops.asked).abort());
   }
@@ -203,7 +204,11 @@ function listenForStops(): Stops {
   if (process.stdin.isTTY) {
     process.stdin.on("error", hangUp);
   }
-  onStdoutFailure(hangUp);
+  const closePipe = (): void => {
+    stops.isPipeClosed = true;
+    stops.asked.abort();
+  };
+  onStdoutFailure(isTerminal() ? hangUp : closePipe);
   return stops;
 }
 
