@@ -10,6 +10,14 @@ export type Row = {
   readonly check?: string;
   readonly after?: string;
   readonly writesFile?: true;
+  /** What it makes of a file that is already at `out/f`, or of one in `out/d`. Every command that `writesFile` says so. */
+  readonly existing?: "keeps" | "replaces" | "updates its own";
+  /** Words with which a local command waits: for the named pipe `slow`, or for a silent server. */
+  readonly waits?: string;
+  /** It has no other end than a signal, and cleans up then. */
+  readonly stopsCleanly?: true;
+  /** Why it meets only the troubles of statuses.slow.test.ts. */
+  readonly isTriedElsewhere?: string;
   /** It calls no server, so no test can hold it for a signal. */
   readonly isLocal?: true;
   /** It runs until it is stopped, and prints this when it has begun. */
@@ -22,16 +30,21 @@ const K = '"$P"k';
 const holds = (value: string, key = K): string => `test "$(synod get ${key} --print-value-only)" = "${value}"`;
 const printed = (text: string): string => `grep -qF "${text}" printed`;
 const ESCAPED = printed(String.raw`caf\xe9`);
-const SAVED = { words: "out/f", check: "synod backup --verify out/f", writesFile: true } as const;
-const MADE = { check: 'test -n "$(find out/d -name synod-format)"', writesFile: true, isLocal: true } as const;
+const SAVED = { words: "out/f", check: "synod backup --verify out/f", writesFile: true, existing: "keeps" } as const;
+const MADE = { check: 'test -n "$(find out/d -name synod-format)"', writesFile: true, existing: "keeps", isLocal: true } as const;
 const NEW_SERVER = "--to out/d --address 127.0.0.1:1";
 const CONTEXT = { before: "synod context add a --endpoints localhost:1", isLocal: true } as const;
 const ARCHIVE = '"$SHARED"/archive';
-const OF_CLUSTER = "it needs several servers; it writes no file, and starts no program";
+const OF_CLUSTER = { isTriedElsewhere: "its real work needs several servers; it writes no file, and starts no program" };
 
-/** A text says why the command has no row. */
-export const ROWS: Readonly<Record<string, Row | string>> = {
-  up: "laptop.slow.test.ts has it",
+export const ROWS: Readonly<Record<string, Row>> = {
+  up: {
+    words: "1 --data-dir up --port $PORT --paxos-port $PEER_PORT",
+    runsOn: /Running/,
+    stopsCleanly: true,
+    isLocal: true,
+    isTriedElsewhere: "laptop.slow.test.ts has it",
+  },
   down: { isLocal: true },
   client: { words: '<<<"PUT $N/k café"', check: holds("café", "$N/k") },
   get: { words: K, check: printed("$V") },
@@ -44,8 +57,8 @@ export const ROWS: Readonly<Record<string, Row | string>> = {
   "lease timetolive": { words: "$LEASE" },
   "lease list": { check: printed("$LEASE") },
   "lease keep-alive": { words: "$LEASE", runsOn: /TTL/ },
-  lock: { words: "$N", runsOn: /x\// },
-  elect: { words: '$N "$V"', runsOn: /caf/ },
+  lock: { words: "$N", runsOn: /x\//, stopsCleanly: true },
+  elect: { words: '$N "$V"', runsOn: /caf/, stopsCleanly: true },
   ls: { words: '"$P"', check: printed("k") },
   tree: { words: '"$P"', check: ESCAPED },
   history: { words: K, check: ESCAPED },
@@ -55,28 +68,39 @@ export const ROWS: Readonly<Record<string, Row | string>> = {
   export: { words: '"$P"', check: `synod import copy$N printed; ${holds("$V", "copy$N'k'")}` },
   import: { words: String.raw`"$P" <<<'{"new": "caf\udce9"}'`, check: holds("$V", '"$P"new') },
   status: {},
-  top: { words: "--interval 1s", runsOn: /\{/ },
+  top: { words: "--interval 1s", runsOn: /\{/, stopsCleanly: true },
   du: { words: '"$P"' },
   console: {},
-  server: "test/server/cluster has its signals, its lock and its full disk",
+  server: {
+    words: `"my_addr:'127.0.0.1:$PORT' my_paxos:'127.0.0.1:$PEER_PORT' replica:'127.0.0.1:$PEER_PORT'"`,
+    runsOn: /coordinat/,
+    stopsCleanly: true,
+    isQuiet: true,
+    isLocal: true,
+    isTriedElsewhere: "test/server/cluster has its signals, its lock and its full disk",
+  },
   "config show": { words: "--name one", isLocal: true },
   "member list": {},
   "member add": {},
-  "member remove": OF_CLUSTER,
-  "member promote": OF_CLUSTER,
-  "member replace": OF_CLUSTER,
-  "member update": OF_CLUSTER,
-  handover: OF_CLUSTER,
-  "move-leader": OF_CLUSTER,
+  "member remove": { ...OF_CLUSTER, words: "self", isQuiet: true },
+  "member promote": { ...OF_CLUSTER, words: "self" },
+  "member replace": { ...OF_CLUSTER, words: "127.0.0.1:1 $PAXOS" },
+  "member update": { ...OF_CLUSTER, words: "self $PAXOS" },
+  handover: { ...OF_CLUSTER, words: "self" },
+  "move-leader": { ...OF_CLUSTER, words: "$MEMBER" },
   "upgrade finish": {},
-  migrate: "test/tools/migrate kills and repeats its steps",
+  migrate: {
+    words: '--to etcd --data-dir "$DATA_DIR" --endpoints $ETCDCTL_ENDPOINTS',
+    isQuiet: true,
+    isTriedElsewhere: "test/tools/migrate kills and repeats its steps",
+  },
   backup: SAVED,
-  restore: { words: `"$SHARED"/backup ${NEW_SERVER}`, ...MADE },
-  "archive run": { words: "out/a", runsOn: /base/, isQuiet: true, check: "synod archive verify out/a" },
-  "archive list": { words: `${ARCHIVE} --stale-after 24h`, isLocal: true },
-  "archive changes": { words: `${ARCHIVE} --min-keys 1`, isLocal: true },
-  "archive verify": { words: ARCHIVE, isLocal: true },
-  "archive extract": { ...SAVED, words: `${ARCHIVE} out/f`, isLocal: true },
+  restore: { words: `"$SHARED"/backup ${NEW_SERVER}`, waits: `slow ${NEW_SERVER}`, ...MADE },
+  "archive run": { words: "out/a", runsOn: /base/, stopsCleanly: true, isQuiet: true, check: "synod archive verify out/a" },
+  "archive list": { words: `${ARCHIVE} --stale-after 24h`, waits: "s3://bucket", isLocal: true },
+  "archive changes": { words: `${ARCHIVE} --min-keys 1`, waits: "s3://bucket", isLocal: true },
+  "archive verify": { words: ARCHIVE, waits: "s3://bucket", isLocal: true },
+  "archive extract": { ...SAVED, words: `${ARCHIVE} out/f`, waits: "s3://bucket out/f", isLocal: true },
   "archive revert": { words: `${ARCHIVE} "$P" --rev $ARCHIVED --yes`, check: holds("") },
   recover: { words: `--from "$SHARED"/stopped ${NEW_SERVER} --yes`, ...MADE },
   "endpoint health": {},
@@ -85,10 +109,10 @@ export const ROWS: Readonly<Record<string, Row | string>> = {
   "alarm list": { words: "-w json" },
   "alarm disarm": { words: "-w json" },
   defrag: {},
-  "snapshot save": SAVED,
-  "snapshot restore": { words: '"$SHARED"/backup --data-dir out/d', ...MADE },
-  "snapshot status": { words: '"$SHARED"/backup', isLocal: true },
-  hashkv: { words: '"$SHARED"/backup', isLocal: true },
+  "snapshot save": { ...SAVED, existing: "replaces" },
+  "snapshot restore": { words: '"$SHARED"/backup --data-dir out/d', waits: "slow --data-dir out/d", ...MADE },
+  "snapshot status": { words: '"$SHARED"/backup', waits: "slow", isLocal: true },
+  hashkv: { words: '"$SHARED"/backup', waits: "slow", isLocal: true },
   fence: { check: "! synod put fenced 1", after: "synod fence --lift" },
   "make-mirror": {
     words: '$ETCDCTL_ENDPOINTS --prefix "$P" --dest-prefix copy$N',
@@ -96,8 +120,8 @@ export const ROWS: Readonly<Record<string, Row | string>> = {
     isQuiet: true,
     check: holds("$V", "copy$N'k'"),
   },
-  compare: { words: "--prefix large/ --save out/f", check: "synod compare --file out/f", writesFile: true },
-  "auth enable": "it would lock the other rows out; it writes no file, and starts no program",
+  compare: { words: "--prefix large/ --save out/f", check: "synod compare --file out/f", writesFile: true, existing: "keeps" },
+  "auth enable": { isQuiet: true, isTriedElsewhere: "it would lock the other rows out; it writes no file, and starts no program" },
   "auth disable": {},
   "auth status": {},
   "user add": { words: "new$N --no-password", check: "synod user get new$N" },
@@ -115,22 +139,37 @@ export const ROWS: Readonly<Record<string, Row | string>> = {
   "role revoke-permission": { words: '$N "$V"', before: 'synod role grant-permission $N read "$V"' },
   compaction: { words: "$((REV + 1))", check: `! synod get ${K} --rev $REV` },
   bench: { words: "--total 20 --clients 2" },
-  "check perf": "its status depends on the machine's speed; it takes signals as bench does",
-  "check datascale": "it only says that it is missing",
-  "check-history": { words: '"$ROOT"src/linearizability/testdata/good.jsonl', isLocal: true },
-  sim: "it would build the checkout anew; it starts its programs as watch does",
+  "check perf": {
+    words: "--duration 1s --prefix perf$N",
+    isTriedElsewhere: "its status depends on the machine's speed; it takes signals as bench does",
+  },
+  "check datascale": { isLocal: true, isQuiet: true, isTriedElsewhere: "it only says that it is missing" },
+  "check-history": { words: '"$ROOT"src/linearizability/testdata/good.jsonl', waits: "slow", isLocal: true },
+  sim: { isLocal: true, isQuiet: true, isTriedElsewhere: "it would build the checkout anew; it starts its programs as watch does" },
   certs: {
     words: "--dir out/c",
     check: "test -s out/c/user-root.crt; synod certs --dir out/c --user a --server b",
     writesFile: true,
+    existing: "updates its own",
     isLocal: true,
   },
-  "context add": { words: "a --endpoints localhost:1", check: "synod context use a", writesFile: true, isLocal: true },
+  "context add": {
+    words: "a --endpoints localhost:1",
+    check: "synod context use a",
+    writesFile: true,
+    existing: "updates its own",
+    isLocal: true,
+  },
   "context use": { ...CONTEXT, words: "a", check: "synod context list | grep -F '* a'" },
   "context list": { ...CONTEXT, check: printed("localhost:1") },
   "context remove": { ...CONTEXT, words: "a", check: "! synod context use a" },
   completion: { words: "bash", isLocal: true },
-  __complete: "only the Tab key calls it",
-  "__mark-bootstrapped": "only the chart's job calls it",
+  __complete: { words: "'synod ge'", isLocal: true, isTriedElsewhere: "only the Tab key calls it" },
+  "__mark-bootstrapped": {
+    waits: "$SILENT $SILENT token",
+    isLocal: true,
+    isQuiet: true,
+    isTriedElsewhere: "only the chart's job calls it",
+  },
   version: { isLocal: true },
 };

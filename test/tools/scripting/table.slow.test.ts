@@ -2,50 +2,18 @@
 /** Each command of the program's own list meets the troubles of a script. Nothing may be lost, and status 0 must be true. */
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, truncateSync, writeFileSync } from "node:fs";
+import { truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { commandsOf } from "../../../src/tools/frame/command.ts";
-import { SYNOD } from "../../../src/tools/programs/program.ts";
-import { askHttp } from "../../support/http-ask.ts";
 import { pause, until } from "../../support/wait.ts";
-import { User } from "../commands/user.ts";
 import { ROWS, type Row } from "./rows.ts";
-import { Script } from "./script.ts";
+import type { Script } from "./script.ts";
+import { prepare, user } from "./stage.ts";
 
 const UNSHARE = ["unshare", "--map-root-user", "--mount"];
 const LACKS_MOUNTS = spawnSync("env", [...UNSHARE, "mount", "-t", "tmpfs", "none", "/tmp"]).status !== 0 && "no mount namespaces here";
 const FILE_KIB_MAX = 2 ** 20;
 const STACK = /\n\s+at /;
-
-const user = await User.create();
-await Promise.all(Array.from({ length: 400 }, (_, at) => user.db.put(`large/${at}`, "x".repeat(200))));
-const shared = new Script(user);
-await shared.output(`synod backup backup; cp -r ${user.cluster.server(0).dataDir} stopped`);
-{
-  using archiver = shared.start("exec synod archive run archive");
-  await archiver.prints(/base/);
-  await user.db.put("archived", "");
-  equal(await archiver.status("SIGTERM"), 0, archiver.output);
-}
-const archived = await user.db.revision();
-
-async function ask(path: string, request: object) {
-  return JSON.parse((await askHttp(user.cluster.endpoints.join(), `/v3/${path}`, JSON.stringify(request))).text);
-}
-
-async function prepare(name: string, { before }: Row): Promise<Script> {
-  const script = new Script(user);
-  const put = (value: string) => ask("kv/put", { key: btoa(`${script.name}\xe9/k`), value: btoa(value) });
-  const [{ header }, , { ID }] = [await put("old"), await put("caf\xe9"), await ask("lease/grant", { TTL: 3600 })];
-  await ask("auth/role/add", { name: script.name });
-  await (name.startsWith("user") && ask("auth/user/add", { name: script.name, password: "secret" }));
-  const given = { REV: header.revision, LEASE: BigInt(ID).toString(16), SHARED: shared.cwd, ARCHIVED: `${archived}` };
-  Object.assign(script.env, given, { VISUAL: "cp edited", TMPDIR: script.cwd });
-  mkdirSync(join(script.cwd, "out"));
-  await (before && script.output(before));
-  return script;
-}
 
 async function assertDone(script: Script, { check }: Row): Promise<void> {
   await (check && script.output(check));
@@ -119,14 +87,6 @@ const TROUBLES: Readonly<Record<string, Trouble>> = {
   },
   SIGINT: stopBy("SIGINT"),
   SIGTERM: stopBy("SIGTERM"),
-  "a closed pipe": {
-    appliesTo: (row) => !row.isQuiet,
-    async meet(script, line) {
-      using running = script.start(`mkfifo pipe; exec 3<>pipe >pipe 3<&-; exec ${line}`);
-      equal(await running.status(), 6, running.output);
-      doesNotMatch(running.output, STACK);
-    },
-  },
   // A limit on the size of files cuts a write short just as a disk does.
   "a full disk after one byte of stdout": {
     appliesTo: (row) => !row.isQuiet,
@@ -151,15 +111,10 @@ const TROUBLES: Readonly<Record<string, Trouble>> = {
   },
 };
 
-test("every command has a row, or a reason to have none", () => {
-  const names = commandsOf(SYNOD).flatMap((top) => ("commands" in top ? top.commands.map(({ name }) => `${top.name} ${name}`) : top.name));
-  deepEqual(Object.keys(ROWS).sort(), names.sort());
-});
-
 for (const [name, row] of Object.entries(ROWS)) {
   for (const [trouble, { appliesTo, meet }] of Object.entries(TROUBLES)) {
     const title = `${name}: ${trouble}`;
-    if (typeof row !== "string" && appliesTo(row)) {
+    if (!row.isTriedElsewhere && appliesTo(row)) {
       test(title, { skip: trouble.startsWith("no room") && LACKS_MOUNTS }, async () => {
         const script = await prepare(name, row);
         await meet(script, `synod ${name} ${row.words ?? ""}`, row).finally(() => row.after && script.output(row.after));
