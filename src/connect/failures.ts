@@ -146,5 +146,8 @@ export function requestExitCode(error: StoreError, isOfOperator = false): number
   if (error.code === "connection" || hasServerCode(error, "auth-failed")) {
     return EXIT.badConnection;
   }
+  if (causeCodesOf(error).includes(UNUSABLE_TLS)) {
+    return EXIT.invalidInput;
+  }
   return isOfOperator && REFUSALS.includes(error.code) ? EXIT.serverError : EXIT.error;
 }

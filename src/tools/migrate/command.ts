@@ -36,7 +36,7 @@ export const migrate: Command = {
     "--from <dirs...>": "with --to etcd, if Synod is stopped: a copy of another member's data directory; may be repeated",
     "--etcdutl <program>": "with --to etcd: etcd's own etcdutl, or etcdctl before 3.5 (default: on the PATH)",
   },
-  needs: "servers",
+  needs: "admin",
   needsUnix: true,
   notes: NOTES,
   async run({ args: [word = "check"], afterDashes, flags, ...job }) {

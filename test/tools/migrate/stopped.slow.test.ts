@@ -76,7 +76,7 @@ test("a majority's directories keep a write that only one of them has, and does 
   behind.server = behind.start("synod server $FLAGS");
   await until("a server without a quorum", () => behind.run("etcdctl endpoint status"));
   await newest.refuses(back("check", "--from ../early"), /a server still runs on member2/, {}, 1);
-  await behind.refuses(back("check"), /if the quorum is lost for good, stop all servers/, { ETCDCTL_COMMAND_TIMEOUT: "3s" }, 4);
+  await behind.refuses(back("check"), /if the quorum is lost for good, stop all servers/, { ETCDCTL_COMMAND_TIMEOUT: "3s" }, 1);
   await site.stop();
   await behind.refuses(back("check"), /- lost-quorum: without --from DIR for member0, member1, acknowledged writes may be lost/, {}, 1);
   await behind.refuses(back("check", "--from ../early"), /early\/member is a copy of this member, but not of its last state/, {}, 1);
