@@ -2,6 +2,7 @@
 import { chain } from "../../base/iterables.ts";
 import { goJsonParts } from "./go.ts";
 import { Piece } from "./piece.ts";
+import { clearProgress } from "./status-line.ts";
 import { writeStdout } from "./stdout.ts";
 import { MARKS } from "./table.ts";
 import { bytesOf, harmless, textOf } from "./text.ts";
@@ -65,6 +66,7 @@ export async function printWith<T>(items: Iterable<T>, add: (piece: Piece, item:
   const rest = items[Symbol.iterator]();
   for (let hasMore = true; hasMore;) {
     hasMore = fill(piece, rest, add);
+    clearProgress();
     await writeStdout(piece.take());
   }
 }
@@ -109,6 +111,7 @@ export function bytesFor({ isTTY }: { readonly isTTY?: boolean }, line: Line): U
 
 /** Writes a line to stderr. */
 export function note(line: string): void {
+  clearProgress();
   process.stderr.write(`${harmless(line)}\n`);
 }
 

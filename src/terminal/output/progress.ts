@@ -1,14 +1,12 @@
 /** The progress of a long job, on stderr. */
 import { formatBytes } from "../../base/quantities.ts";
 import { note } from "./print.ts";
+import { clearProgress, showProgress } from "./status-line.ts";
 
 /** A job that ends sooner shows nothing. */
 const INTERVAL_MS = 1000;
 /** A log gets a line for each of these. */
 const LOG_INTERVAL_MS = 5000;
-const CLEAR_REST = "\x1b[K";
-
-let isShown = false;
 
 /**
  * Returns the function to call as the job advances; without `all`, `done` counts bytes.
@@ -27,20 +25,4 @@ export function progressLine(label: string): (done: number, all?: number) => voi
       (stderr.isTTY ? showProgress : note)(`${label}: ${amount}`);
     }
   };
-}
-
-/** Overwrites the line on a terminal. The cursor goes back, so that an error overwrites it too. */
-export function showProgress(text: string): void {
-  if (process.stderr.isTTY) {
-    isShown = true;
-    process.stderr.write(`${text}${CLEAR_REST}\r`);
-  }
-}
-
-/** For a job that has failed, or whose size was not known. */
-export function clearProgress(): void {
-  if (isShown) {
-    isShown = false;
-    process.stderr.write(`\r${CLEAR_REST}`);
-  }
 }

@@ -4,7 +4,6 @@ import { codeOf } from "../../base/errors.ts";
 import { CliError, EXIT, reasonOf, refusal } from "../errors.ts";
 import { interruption } from "../signals.ts";
 import type { Pipe } from "./pipe.ts";
-import { clearProgress } from "./progress.ts";
 import { writeWhole } from "./whole-file.ts";
 
 const fs = process.getBuiltinModule("node:fs");
@@ -34,11 +33,7 @@ type Options = {
 
 /** Saves to a pipe, or to a file that only its owner can read. Rejects with a `CliError`, or as `pieces`, `check` or `signal` do. */
 export async function save(to: string | Pipe, pieces: Pieces, options: Options): Promise<void> {
-  try {
-    await (typeof to === "string" ? saveToFile(to, pieces, options) : saveToPipe(to, pieces));
-  } finally {
-    clearProgress();
-  }
+  await (typeof to === "string" ? saveToFile(to, pieces, options) : saveToPipe(to, pieces));
 }
 
 /** The signal for `save`. A pipe leaves nothing to clean up, and its reader may never read on, so there Ctrl-C still ends the process. */

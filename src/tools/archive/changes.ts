@@ -11,7 +11,6 @@ import { formatDuration } from "../../base/quantities.ts";
 import { badArgument, CliError, EXIT } from "../../terminal/errors.ts";
 import { numberFlag, textFlag } from "../../terminal/flags.ts";
 import { note, print } from "../../terminal/output/print.ts";
-import { clearProgress } from "../../terminal/output/progress.ts";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
 import type { Job } from "../frame/command.ts";
 import { openFor } from "./open.ts";
@@ -43,12 +42,10 @@ export async function runChanges(job: Job): Promise<void> {
         const title = timelines.length > 1 ? [`Timeline ${timeline.name}`] : [];
         const heading = isJson || shown === timeline.name ? [] : [...title, columns("REVISION", "WRITTEN BY", "PUTS", "DELETES", "KEYS")];
         shown = timeline.name;
-        clearProgress();
         await print([...heading, ...lines]);
       }
     }
   }
-  clearProgress();
   const [headers, asked] = [await readLastHeaders(archive), { fromMs: sinceMs, untilMs }];
   const gaps = gapsOf(timelines, headers).filter((gap) => mayOverlap(gap, asked));
   for (const gap of gaps) {

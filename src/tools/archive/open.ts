@@ -10,7 +10,7 @@ import { pageBytesFor, storeBytesWithin } from "../../core/server/terms/memory.t
 import { machineMemoryBytes } from "../../grpc/machine-memory.ts";
 import { type Flags, textFlag } from "../../terminal/flags.ts";
 import { warn } from "../../terminal/output/print.ts";
-import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
+import { progressLine } from "../../terminal/output/progress.ts";
 import { pointFlag } from "./options.ts";
 
 /** Reads --identity. */
@@ -19,10 +19,7 @@ export async function openFor(url: string, flags: Flags): Promise<ArchiveReader>
   return await openArchive(await openBucket(url), {
     decrypt: identities.length === 0 ? undefined : await decryptWith(identities),
     nowMs: Date.now() + SKEW_MS_MAX,
-    warn: (sentence) => {
-      clearProgress();
-      warn(sentence);
-    },
+    warn,
     progress: progressLine,
     memoryBytesMax: pageBytesFor(storeBytesWithin(machineMemoryBytes())),
   });

@@ -11,7 +11,7 @@ import { confirm } from "../../terminal/confirm.ts";
 import { refusal } from "../../terminal/errors.ts";
 import { isSet, textFlag } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output/print.ts";
-import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
+import { progressLine } from "../../terminal/output/progress.ts";
 import { ifStdoutFails } from "../../terminal/output/stdout.ts";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
 import { interruption } from "../../terminal/signals.ts";
@@ -45,7 +45,7 @@ export async function runRevert({ args: [url = "", prefix = ""], flags, caller }
   const progress = progressLine("Comparing");
   const onRead = (keys: number): void => progress(keys, count);
   const options = { span, earlier, deletions, onlyDeleted: isSet(flags, "onlyDeleted"), liveLeases: isSet(flags, "liveLeases"), onRead };
-  const plan = await planFromArchive(caller, port, { ...options, room: roomOfRevert() }).finally(clearProgress);
+  const plan = await planFromArchive(caller, port, { ...options, room: roomOfRevert() });
   ifStdoutFails("nothing was written");
   await print([
     describePoint(point),

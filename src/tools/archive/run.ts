@@ -11,7 +11,7 @@ import { NodeRandom } from "../../main/adapters/node-random.ts";
 import { badArgument, EXIT } from "../../terminal/errors.ts";
 import { type Flags, textFlag } from "../../terminal/flags.ts";
 import { note } from "../../terminal/output/print.ts";
-import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
+import { progressLine } from "../../terminal/output/progress.ts";
 import { interruption } from "../../terminal/signals.ts";
 import type { Job } from "../frame/command.ts";
 import { durationFlag } from "./options.ts";
@@ -69,6 +69,5 @@ function listFlag(flags: Flags, name: string): readonly string[] {
 }
 
 function log(text: string): void {
-  clearProgress();
   note(`${new Date().toISOString()} ${text}`);
 }

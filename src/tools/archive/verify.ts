@@ -8,7 +8,6 @@ import { hasExpiredSince, verifyArchive } from "../../archive/read/verify.ts";
 import { counted, formatBytes } from "../../base/quantities.ts";
 import { CliError, EXIT } from "../../terminal/errors.ts";
 import { type Flags, textFlag } from "../../terminal/flags.ts";
-import { clearProgress } from "../../terminal/output/progress.ts";
 import type { Job } from "../frame/command.ts";
 import { openFor, warnOfStrays } from "./open.ts";
 
@@ -50,7 +49,7 @@ async function verifyAsItStands(url: string, flags: Flags) {
   for (let attempt = 1; ; attempt++) {
     const archive = await openFor(url, flags);
     const timelines = timelinesNamed(archive, textFlag(flags, "timeline"));
-    const verdict = await verifyArchive(archive, timelines).finally(clearProgress);
+    const verdict = await verifyArchive(archive, timelines);
     if (verdict.worst === undefined || attempt === ATTEMPTS_MAX || !(await hasExpiredSince(archive))) {
       return { archive, timelines, ...verdict };
     }

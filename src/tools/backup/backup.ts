@@ -7,7 +7,6 @@ import { badArgument } from "../../terminal/errors.ts";
 import { type Flags, isSet, numberFlag, textFlag } from "../../terminal/flags.ts";
 import { type Pipe, pipeFor } from "../../terminal/output/pipe.ts";
 import { note, print, warn } from "../../terminal/output/print.ts";
-import { clearProgress } from "../../terminal/output/progress.ts";
 import { interruptionFor } from "../../terminal/output/save.ts";
 import type { AdminJob } from "../frame/command.ts";
 import { describeBackup } from "./facts.ts";
@@ -53,7 +52,7 @@ function keptOf(directory: string, flags: Flags): { readonly count: number; read
 
 async function verify(path: string): Promise<void> {
   const { loadBackup } = await import("../../main/files/offline.ts");
-  const facts = await loadBackup(path, reading()).finally(clearProgress);
+  const facts = await loadBackup(path, reading());
   await print(describeBackup(path, facts));
   facts.warnings.forEach(warn);
 }

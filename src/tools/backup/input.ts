@@ -26,7 +26,7 @@ export function inputPath(file: string): string {
   return "stdin";
 }
 
-/** Shows the progress of reading a backup. Call `clearProgress` when the work ends. */
+/** Shows the progress of reading a backup. */
 export function reading() {
   return { onUnpacked: progressLine("Unpacking"), onProgress: progressLine("Reading") };
 }

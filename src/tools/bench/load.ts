@@ -1,7 +1,7 @@
 /** Sends many requests at a time and measures them, for `bench` and `check perf`. It must never count a failed request as done. */
 
 import { keepAlive, NEVER, waitFor } from "../../client/waiting.ts";
-import { clearProgress, showProgress } from "../../terminal/output/progress.ts";
+import { clearProgress, showProgress } from "../../terminal/output/status-line.ts";
 
 const LIVE_LINE_MS = 200;
 const BAR_COLUMNS = 40;

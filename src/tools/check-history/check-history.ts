@@ -20,7 +20,7 @@ import { decodeLines } from "../../terminal/input/decode.ts";
 import { inputFailure } from "../../terminal/input/file.ts";
 import { piecesWithin } from "../../terminal/input/stream.ts";
 import { note, printText } from "../../terminal/output/print.ts";
-import { clearProgress, showProgress } from "../../terminal/output/progress.ts";
+import { showProgress } from "../../terminal/output/status-line.ts";
 import { renderTable } from "../../terminal/output/table.ts";
 import { harmless } from "../../terminal/output/text.ts";
 import { writeThrough } from "../../terminal/output/whole-file.ts";
@@ -49,7 +49,6 @@ export async function runCheckHistory({ args: [file = ""], flags }: Job): Promis
     limits: { stepsMax },
     onProgress: (checked) => showProgress(`${name}: ${checked} of ${operations.length} operations checked`),
   });
-  clearProgress();
   switch (result.kind) {
     case "linearizable":
       await printText(`${name}: linearizable: ${summary(operations)}\n`);
@@ -135,7 +134,6 @@ async function readHistory(file: string, name: string): Promise<History> {
     }
     return reader.finish();
   } catch (error) {
-    clearProgress();
     if (error instanceof CliError) {
       throw error;
     }

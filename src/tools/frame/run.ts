@@ -11,6 +11,7 @@ import { CliError, EXIT, refusal, renderError } from "../../terminal/errors.ts";
 import { camelCase, type Flags, isSet, oneOf, textFlag, variable } from "../../terminal/flags.ts";
 import { startedWith } from "../../terminal/inheritance.ts";
 import { readPath } from "../../terminal/input/path.ts";
+import { clearProgress } from "../../terminal/output/status-line.ts";
 import { guardStdout, writeStdout } from "../../terminal/output/stdout.ts";
 import { closeLostTerminals, ignoreStraySignals } from "../../terminal/signals.ts";
 import { allFlags, formatsOf, type Program, type Terms } from "./command.ts";
@@ -40,7 +41,9 @@ export async function runProgram(program: Program, argv: readonly string[], keep
   const onRun = (path: string): void => {
     command = path;
   };
-  const exitCode = await run(program, words, onRun).catch((error: unknown) => report(program, firstErrorOf(error), words));
+  const exitCode = await run(program, words, onRun)
+    .finally(clearProgress)
+    .catch((error: unknown) => report(program, firstErrorOf(error), words));
   // Waits for the output, then exits even if a socket or stdin is still open. A closed terminal fails even an empty write.
   await ((process.stdout.isTTY && process.stdout.bytesWritten === 0) || writeStdout(""));
   process.stderr.write("", () => process.exit(exitCode));

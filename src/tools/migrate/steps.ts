@@ -12,7 +12,6 @@ import { asTyped, shellWord } from "../../terminal/as-typed.ts";
 import { badArgument, refusal } from "../../terminal/errors.ts";
 import { type Flags, isSet, oneOf, textFlag } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output/print.ts";
-import { clearProgress } from "../../terminal/output/progress.ts";
 import type { Dialer } from "../frame/command.ts";
 import { connectionTo, withServiceSecret } from "./cluster.ts";
 import { check, copy, verify } from "./copying.ts";
@@ -68,7 +67,7 @@ export async function runStep(
       }
       move.settle();
     }
-    await print(await STEPS[step]({ member, connection, from, to, move, isDry, accepted, commandFor, readAgain }).finally(clearProgress));
+    await print(await STEPS[step]({ member, connection, from, to, move, isDry, accepted, commandFor, readAgain }));
   } finally {
     await lock.release();
     if (namesIn(folders.moves).length === 0) {

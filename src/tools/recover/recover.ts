@@ -10,7 +10,7 @@ import { confirm } from "../../terminal/confirm.ts";
 import { badArgument } from "../../terminal/errors.ts";
 import { isSet } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output/print.ts";
-import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
+import { progressLine } from "../../terminal/output/progress.ts";
 import { interruption } from "../../terminal/signals.ts";
 import type { Job } from "../frame/command.ts";
 import { bumpOf, target } from "../restore/target.ts";
@@ -30,11 +30,11 @@ export async function runRecover(job: Job): Promise<void> {
     );
   }
   const watching = { onRead: progressLine("Reading"), onWritten: progressLine("Writing"), catchSignals: interruption };
-  const recovery = await prepare(from, to, address, { ...watching, bump, salvages: isSet(flags, "salvage") }).finally(clearProgress);
+  const recovery = await prepare(from, to, address, { ...watching, bump, salvages: isSet(flags, "salvage") });
   try {
     await print(recovery.report);
     await confirm(flags, { word: "recover", purpose: "make it", otherwise: "nothing was made" });
-    await recovery.carryOut().finally(clearProgress);
+    await recovery.carryOut();
   } finally {
     await recovery.release();
   }

@@ -7,7 +7,7 @@ import { quoteText } from "../../main/settings/sources/text-format.ts";
 import { asTyped } from "../../terminal/as-typed.ts";
 import { isSet } from "../../terminal/flags.ts";
 import { print, warn } from "../../terminal/output/print.ts";
-import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
+import { progressLine } from "../../terminal/output/progress.ts";
 import { interruption } from "../../terminal/signals.ts";
 import { inputPath, reading } from "../backup/input.ts";
 import type { Job } from "../frame/command.ts";
@@ -31,7 +31,7 @@ export async function runRestore({ args: [file = ""], flags }: Job): Promise<voi
 /** `next` tells the operator what to do with the directory. */
 export async function restoreAndReport(request: RestoreRequest, next: string): Promise<void> {
   const watching = { ...reading(), onWritten: progressLine("Writing"), catchSignals: interruption };
-  const { store, fingerprint, outlook, warnings } = await restoreDataDirectory(request, watching).finally(clearProgress);
+  const { store, fingerprint, outlook, warnings } = await restoreDataDirectory(request, watching);
   const made = `Made ${request.directory}: snapshot ${fingerprint}, revision ${store.revision}, ${counted(store.stats().keys, "key")}.`;
   await print([made, next, outlook]);
   warnings.forEach(warn);

@@ -5,7 +5,7 @@ import type { Step } from "../../revert/plan.ts";
 import type { StorePort } from "../../revert/port.ts";
 import { type Outcome, RevertWriter, type WriterOptions } from "../../revert/writer.ts";
 import { CliError, EXIT, refusal } from "../../terminal/errors.ts";
-import { clearProgress, progressLine } from "../../terminal/output/progress.ts";
+import { progressLine } from "../../terminal/output/progress.ts";
 import { printable, textOf } from "../../terminal/output/text.ts";
 
 /** The keys that a summary shows of each kind. */
@@ -49,7 +49,7 @@ export class Tally {
       }
       progress(this.reverted + this.others.length, steps.length);
     };
-    await new RevertWriter(port, { ...options, onOutcome }).write(steps).catch(explainLostWatch).finally(clearProgress);
+    await new RevertWriter(port, { ...options, onOutcome }).write(steps).catch(explainLostWatch);
   }
 
   stepsWith(wanted: Outcome): readonly Step[] {

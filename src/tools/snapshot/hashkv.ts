@@ -8,14 +8,13 @@ import { refusal } from "../../terminal/errors.ts";
 import { numberFlag } from "../../terminal/flags.ts";
 import { fieldLines } from "../../terminal/output/go.ts";
 import { warn } from "../../terminal/output/print.ts";
-import { clearProgress } from "../../terminal/output/progress.ts";
 import { inputPath, reading } from "../backup/input.ts";
 import { rowsResult } from "../endpoint.ts";
 import type { Job } from "../frame/command.ts";
 
 export async function runHashkv({ args: [file = ""], flags, show }: Job): Promise<void> {
   const revision = numberFlag(flags, "rev") ?? REVISION_NOW;
-  const { store, warnings } = await loadBackup(inputPath(file), reading()).finally(clearProgress);
+  const { store, warnings } = await loadBackup(inputPath(file), reading());
   const hasher = new PairsHash();
   const scan = store.openRange({ key: FIRST_KEY, rangeEnd: OPEN_END, revision }, (pair) => hasher.add(pair));
   while (!scan.step(Number.MAX_SAFE_INTEGER)) {

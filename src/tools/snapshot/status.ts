@@ -3,13 +3,12 @@
 import { inspectSnapshot } from "../../main/files/offline.ts";
 import { fieldLines, framedTable } from "../../terminal/output/go.ts";
 import { warn } from "../../terminal/output/print.ts";
-import { clearProgress } from "../../terminal/output/progress.ts";
 import { inputPath, reading } from "../backup/input.ts";
 import { sizeText } from "../endpoint.ts";
 import type { Job } from "../frame/command.ts";
 
 export async function runSnapshotStatus({ args: [file = ""], show }: Job): Promise<void> {
-  const { hash, revision, keys, bytes, version, warnings } = await inspectSnapshot(inputPath(file), reading()).finally(clearProgress);
+  const { hash, revision, keys, bytes, version, warnings } = await inspectSnapshot(inputPath(file), reading());
   const row = [hash.toString(16), revision, keys, sizeText(bytes), version];
   const result = {
     simple: () => [row.join(", ")],
