@@ -346,7 +346,7 @@ for (const kind of KINDS) {
         await site.delete("users/");
         await servers.addUser("ann", "secret", "users/");
         await servers.enableUsers();
-        match((await site.revert(4, "mix/", "--yes", "--user", "ann:secret")).stderr, /grant-permission/);
+        match((await site.revert(1, "mix/", "--yes", "--user", "ann:secret")).stderr, /grant-permission/);
         match((await site.revert(0, "users/", "--yes", "--user", "ann:secret", named)).stdout, /Reverted 1 of 1 key\./);
       });
     }),
