@@ -41,6 +41,7 @@ export type FollowOptions = {
 /** Responses with events, in order, each event once. */
 type Responses = AsyncGenerator<WatchResponse, never>;
 
+const GRACE_MS_MAX = 300_000;
 const ALWAYS: Expiry = { steady: NEVER, wall: NEVER };
 
 export class Watches {
@@ -60,6 +61,8 @@ export class Watches {
   private checkedUntil = ALWAYS;
   /** Streams in a row that failed before their second check. */
   private failures = 0;
+  /** Added to the wait for a probe. It grows while streams fall silent without any event. */
+  private graceMs = 0;
   /** That of the newest stream. */
   private token: Metadata = EMPTY_METADATA;
 
@@ -246,7 +249,7 @@ export class Watches {
     try {
       let shown = stream.probe(key);
       const revision = await this.readRevision(stream.endpoint, key, bounds);
-      for (let round = 0; (await within(shown, bounds, "the watch stream")) < revision; round++) {
+      for (let round = 0; (await this.answerTo(shown, bounds)) < revision; round++) {
         await backOff(round, bounds);
         if (runtime.steadyMs() >= bounds.endsAt) {
           throw timedOut("the watch stream");
@@ -265,7 +268,20 @@ export class Watches {
         throw error;
       }
     }
+    this.graceMs = stream.inflow > 0 ? 0 : this.graceMs;
     stream.askProgress();
+  }
+
+  /** A stream is silent while its server measures a very long response. Each new stream begins that work anew, so it gets more time. */
+  private async answerTo(probe: Promise<number>, bounds: Bounds): Promise<number> {
+    try {
+      return await within(probe, { ...bounds, endsAt: bounds.endsAt + this.graceMs }, "the watch stream");
+    } catch (error) {
+      if (hasCode(error, "timeout") && this.watchers.values().some(({ inParts }) => inParts)) {
+        this.graceMs = Math.min(2 * this.graceMs + this.caller.settings.silenceMs, GRACE_MS_MAX);
+      }
+      throw error;
+    }
   }
 
   /** 0 if the store does not tell it. Fails the watchers that have seen a higher one, since the server would send them nothing. */
