@@ -15,7 +15,7 @@ import type { Command, Input, Job, Program, StoreCommand } from "./command.ts";
 export async function runJob(program: Program, command: Command, input: Input): Promise<number> {
   await using opened = new AsyncDisposableStack();
   const openAdmin: NonNullable<Program["admin"]> = async (from) => {
-    assert(program.admin !== undefined, "only the commands of synod call Admin");
+    assert(program.admin !== undefined, "the program has a client of Admin");
     return opened.use(await program.admin(from));
   };
   const job: Job = {
