@@ -76,6 +76,11 @@ test("a server that is restored without a list serves alone, is joined by empty 
   match(await desk.fails("synod recover --from d1 --to new --address $P1 --yes"), /holds only a restored backup/);
   await serve(desk, 1, "replica: $P1");
   const first = await writeAt(desk, 1);
+  await desk.stopAll();
+  for (const others of ["--join $P2", "--replica $P1,$P2"]) {
+    match(await desk.fails(`timeout 60 synod server --my-addr $C1 --my-paxos $P1 --data-dir d1 ${others}`), /a cluster of one server/);
+  }
+  await serve(desk, 1, "replica: $P1");
   await serve(desk, 2, "join: $P1");
   await desk.shows("synod status", /Voters: 1, 2\./);
   desk.start(`etcd --name c --data-dir d3 --listen-client-urls http://$C3 --advertise-client-urls http://$C3 \

@@ -1,7 +1,7 @@
 /** Compares a data directory with the settings that a server is started with. */
 
 import { isSameAddress, lowestAddress } from "../../../base/address.ts";
-import { fingerprintOf } from "../../../paxos/membership/restored.ts";
+import { AFTER_SNAPSHOT, fingerprintOf } from "../../../paxos/membership/restored.ts";
 import type { Configuration } from "../../../paxos/terms/configuration.ts";
 import type { Durable } from "../../../paxos/terms/record.ts";
 import { StorageFailure } from "../../storage/storage-failure.ts";
@@ -47,8 +47,9 @@ export function checkDirectory(durable: Durable, config: ServerConfig): void {
       remedy: `Start it with my_paxos '${owner}', or give this server a data_dir of its own. docs/operate/members.md says how a server moves.`,
     });
   }
-  // etcd's operators restore a backup on every member. After `synod restore`, each copy would be a cluster of its own, and accept writes.
-  if (owner !== null && replicas.length + join.length > 1 && wasAlwaysAlone(durable) && !awaitsMembers(durable, config)) {
+  // Each such directory, and each old copy of one, would be a cluster of its own, and accept writes.
+  const isAlone = wasRestoredAlone(durable) || (wasAlwaysAlone(durable) && !awaitsMembers(durable, config));
+  if (owner !== null && replicas.length + join.length > 1 && isAlone) {
     throw new StorageFailure("foreign", "this directory holds a cluster of one server, but the settings list other servers", {
       path: dataDir,
       remedy: `To keep its data, list only this server in replica (or --initial-cluster) until another has joined. Start the others empty, with join (or --initial-cluster-state existing). To restore a backup on every server, use \`synod restore --config\` or \`synod snapshot restore\`. To start afresh without that data, delete ${dataDir}.`,
@@ -96,6 +97,14 @@ export function newestConfiguration(durable: Durable): Configuration | undefined
 function wasAlwaysAlone(durable: Durable): boolean {
   const isFirstOfOne = ({ prevEpoch, roster }: Configuration): boolean => prevEpoch === 0 && roster.length === 1;
   return fingerprintOf(durable) === undefined && configurationsOf(durable).every(isFirstOfOne);
+}
+
+/** Whether a restore without a list has become a cluster of one that nobody has joined. It shows only until the log is trimmed. */
+function wasRestoredAlone(durable: Durable): boolean {
+  const configurations = configurationsOf(durable);
+  const isUnlisted = configurations[0]?.prevEpoch === 0 && configurations[0].roster[0]?.label === undefined;
+  const isGenesisNewest = configurations.at(-1)?.epoch === AFTER_SNAPSHOT.epoch && durable.lineage.number === 1;
+  return isUnlisted && isGenesisNewest && configurations.every(({ roster }) => roster.length === 1);
 }
 
 /** Oldest first. */
