@@ -65,7 +65,7 @@ test("compare names every kind of difference, and finds none between equal store
     writeFileSync(join(cwd, "cut"), saved.slice(0, saved.lastIndexOf('"end"')));
     match(await run("compare --file cut", etcd), /^3 Error: cut is damaged or cut short/);
     writeFileSync(join(cwd, "notes"), "mine");
-    match(await run("compare --save notes"), /^3 Error: notes exists/);
+    match(await run("compare --save notes"), /^1 Error: notes exists/);
     match(await run("compare --file notes"), /^3 Error: notes was not written by compare/);
     match(await run("compare --file missing"), /^6 Error: missing cannot be read: ENOENT/);
     match(await run("compare"), /^128 Error: compare needs one of/);

@@ -50,7 +50,7 @@ test("a file of another kind, with a million errors, is refused within a small h
 test("an export with more keys than the heap holds is refused", { skip: ONLY_IN_FULL }, async () => {
   const env = { NODE_OPTIONS: "--max-old-space-size=200", SYNOD_ENDPOINTS: `127.0.0.1:${port}` };
   const input = Array.from({ length: 2_000_000 }, (_, key) => `"${key}": ""\n`).join("");
-  match((await synod(["import", ""], { env, input })).stderr, /^Error: line \d+: the keys up to here fill the \d+ MiB of memory/);
+  match((await synod(["import", ""], { env, input })).stderr, /^Error: line \d+: \d+ keys fill the \d+ MiB of memory/);
 });
 
 for (const [line, limit] of Object.entries({ ...IN_GATE, ...IN_FULL })) {
