@@ -15,7 +15,7 @@ import { hasData } from "../../main/settings/has-data.ts";
 import { asTyped } from "../../terminal/as-typed.ts";
 import { CliError, EXIT, refusal } from "../../terminal/errors.ts";
 import { isSet } from "../../terminal/flags.ts";
-import { printText } from "../../terminal/output/print.ts";
+import { print } from "../../terminal/output/print.ts";
 import { isRunning, type ProcessRecord } from "../../terminal/process-record.ts";
 import type { Job } from "../frame/command.ts";
 import { STOP_MS_MAX } from "./cluster.ts";
@@ -38,10 +38,9 @@ export async function runDown({ flags }: Job): Promise<void> {
   if (isSet(flags, "wipe")) {
     await refuseUsed(dataDir, cluster?.servers ?? 0);
   }
-  await printText(
-    servers.length === 0 ? `No server is running in ${shown}.\n` : `Stopped ${counted(servers.length, "server")} in ${shown}.\n`,
-  );
+  const lines = [servers.length === 0 ? `No server is running in ${shown}.` : `Stopped ${counted(servers.length, "server")} in ${shown}.`];
   if (cluster === undefined) {
+    await print(lines);
     if (isSet(flags, "wipe")) {
       const own = otherStores(dataDir, shown);
       const hint = own === "" ? "--data-dir with the directory of the cluster" : `deleting ${own} by hand, once those servers are stopped`;
@@ -52,10 +51,13 @@ export async function runDown({ flags }: Job): Promise<void> {
   unlockUp(dataDir);
   if (isSet(flags, "wipe")) {
     const removed = wipe(dataDir, cluster);
-    await printText(`Deleted ${removed.length === 0 ? shown : removed.join(", ")}.\n`);
+    lines.push(`Deleted ${removed.length === 0 ? shown : removed.join(", ")}.`);
     const kept = otherStores(dataDir, shown);
-    await printText(kept && asTyped(`Kept, because synod up did not make them: ${kept}.\n`));
+    if (kept !== "") {
+      lines.push(asTyped(`Kept, because synod up did not make them: ${kept}.`));
+    }
   }
+  await print(lines); // last, because a closed pipe ends the process
 }
 
 /** A server that was started by hand is not in up.json, but holds the lock of its directory. */

@@ -1,13 +1,13 @@
 /** `up`, `down` and embedded servers among the other things on a developer's machine. */
 import { equal, match, rejects } from "node:assert/strict";
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { temporaryFolder } from "../../../src/base/testing/temporary-folder.ts";
 import { startCluster, startServer } from "../../../src/main/embedded/index.ts";
 import { processToken } from "../../../src/terminal/process-record.ts";
 import { refuseForeign } from "../../../src/tools/up/state.ts";
-import { runProgram, synod } from "../../support/processes.ts";
+import { ending, runProgram, spawnSynod, synod } from "../../support/processes.ts";
 import { Up } from "../../support/up.ts";
 
 test("a cluster of up outlasts SIGHUP, a second up, and down --wipe of a copy or without up.json", async (t) => {
@@ -22,6 +22,15 @@ test("a cluster of up outlasts SIGHUP, a second up, and down --wipe of a copy or
   rmSync(join(data, "up.json"));
   match((await run("down --wipe")).stderr, /is in use by process \d+; nothing was deleted/);
   equal((await run("put k v")).status, 0);
+});
+
+test("down --wipe deletes the data even if nobody reads its output", async (t) => {
+  const up = await Up.start(1);
+  t.after(() => up.stop());
+  const down = spawnSynod(["down", "--wipe"], { cwd: up.folder });
+  down.stdout.destroy();
+  equal((await ending(down)).status, 6);
+  equal(existsSync(join(up.folder, "synod-data")), false);
 });
 
 test("on macOS, processToken is the same in every time zone", (t) => {
