@@ -24,8 +24,9 @@ const FIRST_SAMPLE_MS = 500;
 
 type Options = Pick<View, "by" | "order"> & { readonly depth: number; readonly intervalMs: number; readonly count: number | undefined };
 
-export async function runTop({ flags, caller }: StoreJob): Promise<number> {
+export async function runTop({ flags, connection, dial }: StoreJob): Promise<number> {
   const options = optionsOf(flags);
+  const caller = dial(connection); // the job's own would write its remarks across the screen
   const stop = new AbortController();
   try {
     const source = await openSource(caller, options, stop.signal);

@@ -27,6 +27,10 @@ const flagsFor = (servers: Servers, ...words: readonly string[]): readonly strin
 function startTop(servers: Servers, ...words: readonly string[]) {
   const child = spawnSynod(flagsFor(servers, "top", "--interval", "200ms", ...words));
   child.stderr.pipe(process.stderr);
+  let stderr = "";
+  child.stderr.on("data", (text) => {
+    stderr += text;
+  });
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   const find = async (isWanted: (sample: Sample) => boolean): Promise<Sample> => {
     for (;;) {
@@ -38,6 +42,7 @@ function startTop(servers: Servers, ...words: readonly string[]) {
   };
   return {
     until: (what: string, isWanted: (sample: Sample) => boolean) => within(what, find(isWanted)),
+    stderr: () => stderr,
     [Symbol.dispose]: () => void child.kill(),
   };
 }
@@ -126,6 +131,21 @@ testOnBoth("top and du, with users on", CHEAP_LOGINS, async (servers, t) => {
       ok(!stdout.includes("\u001b"));
     });
   }
+});
+
+test("top writes no remark across its screen when its watch resumes", async () => {
+  await withServers("Synod", { ...CHEAP_LOGINS, size: 1 }, async (servers) => {
+    await servers.addUser("polite", "polite", "app/");
+    await servers.enableUsers();
+    const polite = servers.cluster.client({ login: { user: "polite", password: "polite" } });
+    using top = startTop(servers, ...POLITE);
+    await top.until("a watch", ({ source }) => source === "watch");
+    await servers.kill(0);
+    servers.restart(0);
+    await using _drip = repeat(() => polite.put("app/x", "v"));
+    await top.until("the writes", (sample) => has(sample, "prefix", "app/", "writes"));
+    equal(top.stderr(), "");
+  });
 });
 
 test("top asks every server, and names those whose counts it lacks", async (t) => {
