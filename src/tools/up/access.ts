@@ -19,7 +19,6 @@ import { readVersion } from "../../package/root.ts";
 import { asTyped, shellWord } from "../../terminal/as-typed.ts";
 import { readKeyText } from "../../terminal/input/file.ts";
 import { printText, warn } from "../../terminal/output/print.ts";
-import { storageError } from "../frame/storage-error.ts";
 import type { UpPlan } from "./plan.ts";
 import { lackingIn, namesOf, type Protection, protectionOf } from "./protection.ts";
 
@@ -78,11 +77,7 @@ export function clientFlags({ servers, dataDirShown }: UpPlan, { plainText, secr
 }
 
 function openSecret(path: string): string {
-  try {
-    openSecretFile(path, randomBytes); // created now, because the first server would create it too late for us
-  } catch (error) {
-    throw storageError(error) ?? error;
-  }
+  openSecretFile(path, randomBytes); // created now, because the first server would create it too late for us
   return readKeyText(path);
 }
 
