@@ -45,11 +45,13 @@ for (const [others, setup] of Object.entries(OTHERS)) {
   });
 }
 
-for (const hasServed of [true, false]) {
-  test(`a copy of the founder's disk from before the joins stops if it starts ${hasServed ? "before" : "after"} the members`, () => {
+for (const { isRestored, hasServed } of [false, true].flatMap((isRestored) =>
+  [true, false].map((hasServed) => ({ isRestored, hasServed })),
+)) {
+  test(`a copy of the ${isRestored ? "restored " : ""}founder's disk from before the joins stops if it starts ${hasServed ? "before" : "after"} the members`, () => {
     const runner = new Runner();
     runner.cluster.checksInvariants = !hasServed; // it decides other values until it meets the members
-    const script = `new-servers n1 ${SETTINGS}; start n1; tick 2s; crash n1; copy n1; lists n1 join=n2,n3
+    const script = `new-servers n1 ${SETTINGS}; ${isRestored ? 'restored n1 "monday"; ' : ""}start n1; tick 2s; crash n1; copy n1; lists n1 join=n2,n3
       joiner n2 join=n1; joiner n3 join=n1; start n1; start n2; start n3; tick 5s; crash n1; crash n2; crash n3; put-back n1
       ${hasServed ? 'start n1; tick 6s; propose n1 "x"; start n2; start n3' : `start n2; start n3; hold hello; start n1; tick 500ms; propose n1 "x"; pass`}; tick 5s`;
     for (const command of script.split(/[;\n] */)) {

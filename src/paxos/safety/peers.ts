@@ -192,8 +192,8 @@ export function isFounded(state: ReplicaState): boolean {
 }
 
 /**
- * Whether this server founded an empty cluster, whose configuration has never changed. `synod restore` writes such a first
- * configuration too, but without the label, which only a running server has.
+ * Whether this server founded an empty cluster, whose configuration has never changed. `synod restore` of 0.9.0 wrote such a
+ * first configuration too, but without the label, which only a running server has.
  */
 export function isFounder(state: ReplicaState): boolean {
   const configuration = hasIdentity(state) ? currentConfiguration(state) : null;
@@ -204,13 +204,14 @@ export function isLoneFounder(state: ReplicaState): boolean {
   return isFounder(state) && currentConfiguration(state).roster.length === 1;
 }
 
-/** The servers in `join`, if this server has founded its cluster alone, and each change since has only reserved an id. */
+/** The servers in `join`, if this server has founded its cluster alone, empty or restored, and nobody has joined since. */
 export function awaitedJoiners(state: ReplicaState): readonly Address[] {
   const { options, durable } = state;
   if (options.join.length === 0 || !hasIdentity(state) || durable.lineage.number > 1) {
     return [];
   }
-  const { epoch, roster } = currentConfiguration(state);
+  const { epoch, roster, nextReplicaId } = currentConfiguration(state);
   const isAlone = roster.every(({ replica, diskId }) => replica === durable.replica || diskId === null);
-  return isAlone && epoch === FOUNDING_EPOCH + roster.length - 1 ? options.join : [];
+  const hasOnlyReservedIds = isAlone && epoch === FOUNDING_EPOCH + roster.length - 1;
+  return nextReplicaId <= 2 || hasOnlyReservedIds ? options.join : [];
 }

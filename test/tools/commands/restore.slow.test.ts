@@ -77,8 +77,13 @@ test("a server that is restored without a list serves alone, is joined by empty 
   await serve(desk, 1, "replica: $P1");
   const first = await writeAt(desk, 1);
   await desk.stopAll();
-  for (const others of ["--join $P2", "--replica $P1,$P2"]) {
-    match(await desk.fails(`timeout 60 synod server --my-addr $C1 --my-paxos $P1 --data-dir d1 ${others}`), /a cluster of one server/);
+  // A template may list the others before they are added. etcd then serves too.
+  for (const state of ["new", "existing"]) {
+    desk.start(`etcd --name a --data-dir d1 --listen-client-urls http://$C1 --advertise-client-urls http://$C1 \
+      --listen-peer-urls http://$P1 --initial-advertise-peer-urls http://$P1 \
+      --initial-cluster a=http://$P1,b=http://$P2 --initial-cluster-state ${state}`);
+    equal((await writeAt(desk, 1)).cluster_id, first.cluster_id, state);
+    await desk.stopAll();
   }
   await serve(desk, 1, "replica: $P1");
   await serve(desk, 2, "join: $P1");

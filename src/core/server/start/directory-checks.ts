@@ -1,7 +1,7 @@
 /** Compares a data directory with the settings that a server is started with. */
 
 import { isSameAddress, lowestAddress } from "../../../base/address.ts";
-import { AFTER_SNAPSHOT, fingerprintOf } from "../../../paxos/membership/restored.ts";
+import { fingerprintOf } from "../../../paxos/membership/restored.ts";
 import type { Configuration } from "../../../paxos/terms/configuration.ts";
 import type { Durable } from "../../../paxos/terms/record.ts";
 import { StorageFailure } from "../../storage/storage-failure.ts";
@@ -47,9 +47,8 @@ export function checkDirectory(durable: Durable, config: ServerConfig): void {
       remedy: `Start it with my_paxos '${owner}', or give this server a data_dir of its own. docs/operate/members.md says how a server moves.`,
     });
   }
-  // Each such directory, and each old copy of one, would be a cluster of its own, and accept writes.
-  const isAlone = wasRestoredAlone(durable) || (wasAlwaysAlone(durable) && !awaitsMembers(durable, config));
-  if (owner !== null && replicas.length + join.length > 1 && isAlone) {
+  // Each copy of such a directory would be a cluster of its own, and accept writes.
+  if (owner !== null && replicas.length + join.length > 1 && wasAlwaysAlone(durable) && !awaitsMembers(durable, config)) {
     throw new StorageFailure("foreign", "this directory holds a cluster of one server, but the settings list other servers", {
       path: dataDir,
       remedy: `To keep its data, list only this server in replica (or --initial-cluster) until another has joined. Start the others empty, with join (or --initial-cluster-state existing). To restore a backup on every server, use \`synod restore --config\` or \`synod snapshot restore\`. To start afresh without that data, delete ${dataDir}.`,
@@ -57,7 +56,7 @@ export function checkDirectory(durable: Durable, config: ServerConfig): void {
   }
 }
 
-/** Whether a lone founder has the settings of a cluster that has grown, as from a template. A restore leaves no label. */
+/** Whether a lone founder has the settings of a cluster that has grown, as from a template. A restore by 0.9.0 left no label. */
 export function awaitsMembers(durable: Durable, { join, peerUrls }: ServerConfig): boolean {
   // A copy that advertises no URL takes the address of its original, and so finds its own among the others.
   const isCopy = join.includes(lowestAddress(peerUrls.slice(0, 1)) ?? "");
@@ -93,18 +92,10 @@ export function newestConfiguration(durable: Durable): Configuration | undefined
   return configurationsOf(durable).at(-1);
 }
 
-/** Whether the cluster was founded or restored with one member, and has never had another. */
+/** Whether the cluster was founded with one member, or restored so by 0.9.0, and has never had another. */
 function wasAlwaysAlone(durable: Durable): boolean {
   const isFirstOfOne = ({ prevEpoch, roster }: Configuration): boolean => prevEpoch === 0 && roster.length === 1;
   return fingerprintOf(durable) === undefined && configurationsOf(durable).every(isFirstOfOne);
-}
-
-/** Whether a restore without a list has become a cluster of one that nobody has joined. It shows only until the log is trimmed. */
-function wasRestoredAlone(durable: Durable): boolean {
-  const configurations = configurationsOf(durable);
-  const isUnlisted = configurations[0]?.prevEpoch === 0 && configurations[0].roster[0]?.label === undefined;
-  const isGenesisNewest = configurations.at(-1)?.epoch === AFTER_SNAPSHOT.epoch && durable.lineage.number === 1;
-  return isUnlisted && isGenesisNewest && configurations.every(({ roster }) => roster.length === 1);
 }
 
 /** Oldest first. */
