@@ -220,7 +220,7 @@ test("--keep deletes only older backups of its own name, and none if the new one
   match(await desk.fails('synod backup "" --keep 1'), /for new backups in a directory/);
   match(await desk.fails("synod backup kept --keep 1 --name ../x"), /without a slash/);
   match(await desk.fails("synod backup none --keep 1"), /cannot read .*none/);
-  match(await desk.fails("synod backup kept"), /use --keep/);
+  match(await desk.fails("synod backup kept"), /--keep to add a backup to a directory/);
 });
 
 test("--keep spares the backups of a store that was lost or replaced, and follows a cluster whose members change", async () => {
