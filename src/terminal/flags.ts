@@ -19,6 +19,11 @@ export function textFlag(flags: Flags, name: string): string | undefined {
   return typeof value === "string" ? value : undefined;
 }
 
+/** The texts of a flag that may be repeated. */
+export function listFlag(flags: Flags, name: string): readonly string[] {
+  return [flags[name] ?? []].flat().map(String);
+}
+
 /** Whether the switch `name` is on. */
 export function isSet(flags: Flags, name: string): boolean {
   return flags[name] === true;

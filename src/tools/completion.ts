@@ -51,7 +51,6 @@ Add one line to the shell's start-up file:
   ~/.config/fish/config.fish  synod completion fish | source`,
   async run({ args: [shell = ""], program }) {
     await print([SCRIPTS[oneOf(shell, "the shell", ["bash", "zsh", "fish"])].replaceAll("PROGRAM", program.name)]);
-    return EXIT.ok;
   },
 };
 

@@ -49,7 +49,6 @@ const list: Command = {
       user,
     ]);
     await print([(await renderTextTable(["  NAME", "ENDPOINTS", "USER"], rows)).trimEnd()]);
-    return EXIT.ok;
   },
 };
 

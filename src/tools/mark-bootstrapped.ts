@@ -27,7 +27,6 @@ export const markBootstrapped: Command = {
     // Read only now, because the kubelet renews it.
     const token = readData(tokenFile, "settings", "the token");
     await mark(configMap, token.toString());
-    return EXIT.ok;
   },
 };
 

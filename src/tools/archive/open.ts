@@ -8,14 +8,14 @@ import { type ArchiveReader, openArchive } from "../../archive/read/reader.ts";
 import { counted } from "../../base/quantities.ts";
 import { pageBytesFor, storeBytesWithin } from "../../core/server/terms/memory.ts";
 import { machineMemoryBytes } from "../../grpc/machine-memory.ts";
-import { type Flags, textFlag } from "../../terminal/flags.ts";
+import { type Flags, listFlag, textFlag } from "../../terminal/flags.ts";
 import { warn } from "../../terminal/output/print.ts";
 import { progressLine } from "../../terminal/output/progress.ts";
 import { pointFlag } from "./options.ts";
 
 /** Reads --identity. */
 export async function openFor(url: string, flags: Flags): Promise<ArchiveReader> {
-  const identities = [flags["identity"] ?? []].flat().map(String);
+  const identities = listFlag(flags, "identity");
   return await openArchive(await openBucket(url), {
     decrypt: identities.length === 0 ? undefined : await decryptWith(identities),
     nowMs: Date.now() + SKEW_MS_MAX,

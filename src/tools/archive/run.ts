@@ -9,7 +9,7 @@ import { serveMetrics } from "../../follow/metrics.ts";
 import { NodeClock } from "../../main/adapters/node-clock.ts";
 import { NodeRandom } from "../../main/adapters/node-random.ts";
 import { badArgument, EXIT } from "../../terminal/errors.ts";
-import { type Flags, textFlag } from "../../terminal/flags.ts";
+import { type Flags, listFlag, textFlag } from "../../terminal/flags.ts";
 import { note } from "../../terminal/output/print.ts";
 import { progressLine } from "../../terminal/output/progress.ts";
 import { interruption } from "../../terminal/signals.ts";
@@ -30,9 +30,9 @@ export async function runArchive({ args: [url = ""], flags, program, dial }: Job
     everyMs,
     baseEveryMs: durationFlag(flags, "base-every") ?? DAY_MS,
     keepMs: durationFlag(flags, "keep", { allowsForever: true }),
-    recipients: listFlag(flags, "recipient"),
+    recipients: commaListFlag(flags, "recipient"),
     newCluster: textFlag(flags, "newCluster"),
-    endTimelines: listFlag(flags, "endTimeline").filter((text) => text !== ""),
+    endTimelines: commaListFlag(flags, "endTimeline").filter((text) => text !== ""),
   };
   const encrypt = settings.recipients.length === 0 ? undefined : await encryptTo(settings.recipients);
   const giveUp = new AbortController();
@@ -60,12 +60,8 @@ export async function runArchive({ args: [url = ""], flags, program, dial }: Job
 }
 
 /** The flag may be repeated, and take several values with commas. */
-function listFlag(flags: Flags, name: string): readonly string[] {
-  return [flags[name] ?? []].flat().flatMap((list) =>
-    String(list)
-      .split(",")
-      .map((one) => one.trim()),
-  );
+function commaListFlag(flags: Flags, name: string): readonly string[] {
+  return listFlag(flags, name).flatMap((list) => list.split(",").map((one) => one.trim()));
 }
 
 function log(text: string): void {

@@ -7,7 +7,7 @@ import { domainToASCII } from "node:url";
 import { isWildcard, parseAddress } from "../../base/address.ts";
 import { SECRET_BYTES } from "../../grpc/tls/secret.ts";
 import { badArgument } from "../../terminal/errors.ts";
-import { type Flags, numberFlag, textFlag } from "../../terminal/flags.ts";
+import { listFlag, numberFlag, textFlag } from "../../terminal/flags.ts";
 import { readPath } from "../../terminal/input/path.ts";
 import { printText } from "../../terminal/output/print.ts";
 import { printable } from "../../terminal/output/text.ts";
@@ -74,10 +74,6 @@ export async function runCerts({ flags }: Job): Promise<void> {
 function usualDirectory(): string {
   const isInside = !existsSync(DIRECTORY_USUAL) && [SERVER_CA, CLIENT_CA].every((stem) => existsSync(`${stem}.crt`));
   return isInside ? "." : DIRECTORY_USUAL;
-}
-
-function listFlag(flags: Flags, name: string): readonly string[] {
-  return [flags[name] ?? []].flat().map(String);
 }
 
 /** The names and addresses of one server. The first is the one that others dial. */

@@ -4,7 +4,7 @@ import { isPublicHost, splitAddress } from "../../base/address.ts";
 import { formatBytes, formatDuration } from "../../base/quantities.ts";
 import { LIMITS } from "../../core/server/terms/config.ts";
 import { refusal } from "../../terminal/errors.ts";
-import { type Flags, oneOf } from "../../terminal/flags.ts";
+import { type Flags, listFlag, oneOf } from "../../terminal/flags.ts";
 import { readInput } from "../../terminal/input/file.ts";
 import { warn } from "../../terminal/output/print.ts";
 import type { Demand, Service } from "./service.ts";
@@ -159,7 +159,7 @@ export function compareServices(comparison: Comparison): readonly Difference[] {
 
 /** The names of --accept. Throws at an unknown one. */
 export function acceptedIn(flags: Flags): readonly DifferenceName[] {
-  const names = [flags["accept"] ?? []].flat().flatMap((text) => String(text).split(","));
+  const names = listFlag(flags, "accept").flatMap((text) => text.split(","));
   return names.map((name) => oneOf(name, "--accept", DIFFERENCE_NAMES));
 }
 

@@ -10,7 +10,7 @@ import { rmdirSync } from "node:fs";
 import { NodeFileSystem } from "../../main/adapters/node-file-system.ts";
 import { asTyped, shellWord } from "../../terminal/as-typed.ts";
 import { badArgument, refusal } from "../../terminal/errors.ts";
-import { type Flags, isSet, oneOf, textFlag } from "../../terminal/flags.ts";
+import { type Flags, isSet, listFlag, oneOf, textFlag } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output/print.ts";
 import type { Dialer } from "../frame/command.ts";
 import { connectionTo, withServiceSecret } from "./cluster.ts";
@@ -78,7 +78,7 @@ export async function runStep(
 
 /** The command for another step, with those of `flags` that it needs again. */
 function commandOf(step: string, isBack: boolean, flags: Flags): string {
-  const again = (name: string, key = name): string[] => [flags[key] ?? []].flat().map((text) => `--${name} ${shellWord(String(text))}`);
+  const again = (name: string, key = name): string[] => listFlag(flags, key).map((text) => `--${name} ${shellWord(text)}`);
   const member = flags["dataDir"] === undefined ? ["-- FLAGS"] : again("data-dir", "dataDir");
   const loss = acceptedIn(flags).includes("lost-quorum") ? ["--accept lost-quorum"] : [];
   const sources = step === "check" || step === "copy" ? [...again("etcdutl"), ...again("from"), ...loss] : [];

@@ -9,6 +9,7 @@
  * own real directory, which `switch` finds untouched. If all members vote, that majority meets every quorum by itself, and
  * leaves Synod none. Once the voters have shrunk it may not, and nothing shows whether the copy of a voter is its last state.
  */
+
 import { join, resolve } from "node:path";
 import { memberIdOf } from "../../api/etcd/header.ts";
 import { snapshotOf } from "../../archive/read/extract.ts";
@@ -26,6 +27,7 @@ import { NodeFileSystem } from "../../main/adapters/node-file-system.ts";
 import { findStore } from "../../main/directory/data-directory.ts";
 import { hexId, type Inventory, itemOf, saveInventory } from "../../mirror/inventory.ts";
 import { refusal } from "../../terminal/errors.ts";
+import { listFlag } from "../../terminal/flags.ts";
 import { readPath } from "../../terminal/input/path.ts";
 import { warn } from "../../terminal/output/print.ts";
 import { progressLine } from "../../terminal/output/progress.ts";
@@ -39,7 +41,7 @@ import type { Peer, Roster, Task } from "./task.ts";
 
 /** The directories of --from. */
 export function othersOf({ flags }: Member): readonly string[] {
-  return [flags["from"] ?? []].flat().map((path) => resolve(readPath(String(path), "--from")));
+  return listFlag(flags, "from").map((path) => resolve(readPath(path, "--from")));
 }
 
 /** `step` is `check` or `copy`. */

@@ -1,6 +1,5 @@
 /** The commands that `synodctl` and `synod` share, in the order of --help. They must work on etcd as well as on Synod. */
 
-import { EXIT } from "../../terminal/errors.ts";
 import { print } from "../../terminal/output/print.ts";
 import { alarm, defrag } from "../alarm-defrag.ts";
 import { auth, role, user } from "../auth.ts";
@@ -33,7 +32,6 @@ const version: Command = {
   isRaw: true, // scripts pass their connection flags to every command
   async run({ program }) {
     await print([`${program.name} version: ${program.version()}`, `API version: ${API_VERSION}`]);
-    return EXIT.ok;
   },
 };
 

@@ -5,7 +5,7 @@ import { readSources } from "../../main/settings/sources/read-sources.ts";
 import { readVersion } from "../../package/root.ts";
 import type { RosterEntry } from "../../paxos/terms/configuration.ts";
 import { badArgument } from "../../terminal/errors.ts";
-import { type Flags, textFlag } from "../../terminal/flags.ts";
+import { type Flags, listFlag, textFlag } from "../../terminal/flags.ts";
 import { paxosAddress, target } from "./target.ts";
 
 export type Member = {
@@ -79,7 +79,7 @@ export function checkMembers({ address, list }: Member, roster: readonly RosterE
 
 function listedMembers(flags: Flags): readonly string[] | undefined {
   const given = flags["replica"];
-  const texts = [given ?? []].flat().flatMap((text) => String(text).match(/[^\s,]+/g) ?? []);
+  const texts = listFlag(flags, "replica").flatMap((text) => text.match(/[^\s,]+/g) ?? []);
   const members = sortedOnce(texts.map((text) => paxosAddress(text, "--replica")));
   if (members.length < texts.length) {
     throw badArgument("--replica lists a server twice", REPLICA_EXAMPLE);

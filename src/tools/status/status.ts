@@ -9,7 +9,7 @@ import { type AdminClient, refusalOf } from "../../connect/admin-client.ts";
 import { toCliError } from "../../connect/synod-failures.ts";
 import { REFUSED } from "../../grpc/tls/reasons.ts";
 import { asTyped } from "../../terminal/as-typed.ts";
-import { EXIT } from "../../terminal/errors.ts";
+import { EXIT, renderHint } from "../../terminal/errors.ts";
 import { textFlag } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output/print.ts";
 import { stdoutPainter, terminalColumns } from "../../terminal/output/screen.ts";
@@ -48,7 +48,7 @@ export function askerOf(admin: AdminClient): Asker {
 /** A table would be empty, and only repeat the one fact. */
 function silenceText(summary: string, rows: readonly ServerRow[]): string {
   const errors = rows.map(({ endpoint, error = "" }) => (error.includes(endpoint) ? error : `${endpoint}: ${error}`)).join("; ");
-  const codes = rows.flatMap(({ failure }) => causeCodesOf(failure));
-  const { hint = "" } = toCliError(new StoreError(errors, { code: "connection", endpoint: rows[0]?.endpoint }, { codes }));
-  return asTyped(`${summary}: ${errors}\ntry: ${hint.replaceAll("\n", "\n     ")}`);
+  const codes = rows.flatMap((row) => causeCodesOf(row.failure));
+  const failure = toCliError(new StoreError(errors, { code: "connection", endpoint: rows[0]?.endpoint }, { codes }));
+  return `${asTyped(`${summary}: ${errors}`)}\n${renderHint(failure)}`.trimEnd();
 }
