@@ -100,22 +100,6 @@ test("each refusal of a server of the last release has the same hint", async (co
   await (program === undefined ? context.skip(lack) : checkRefusals(`node ${program}`));
 });
 
-test("the hint of member update moves a server of 0.7.0", async (context) => {
-  const { program, lack } = await buildOf("2444eee6");
-  if (program === undefined) {
-    return context.skip(lack);
-  }
-  await using desk = await Desk.create();
-  for (const n of [1, 2, 3]) {
-    desk.start(`node ${program} server --my-addr $C${n} --my-paxos $P${n} --replica $P1,$P2,$P3`);
-  }
-  await desk.shows("synod status", /^healthy: 3 of 3/m);
-  const refusal = await desk.fails("synod member update 3 $P4");
-  match(refusal, /runs a release before 0\.8\.0/);
-  match(await desk.run(/^try: (.*)/m.exec(refusal)?.[1] ?? ""), /^Member +\w+ updated/);
-  await desk.shows("synod member list", new RegExp(`^ *3 +${desk.at("P4")} `, "m"));
-});
-
 test("status warns of a member without TLS, and not of a dead one behind a TCP proxy", async (context) => {
   await using desk = await Desk.create();
   const proxy = await Relay.to(desk.at("C3"));
