@@ -4,7 +4,7 @@
  */
 import { byteString } from "../base/byte-string.ts";
 import { messageOf } from "../base/errors.ts";
-import type { Span, StorePort } from "./port.ts";
+import type { Room, Span, StorePort } from "./port.ts";
 
 /** Without the watch, no key can be restored safely. A new plan gets a new watch. */
 export class WatchLost extends Error {
@@ -29,12 +29,12 @@ export class Deletions {
   private failure: { readonly error: unknown } | undefined;
   private readonly waiting: Array<() => void> = [];
 
-  constructor(port: StorePort, span: Span, { revisionLast, revisionNow }: Revisions) {
+  constructor(port: StorePort, span: Span, { revisionLast, revisionNow }: Revisions, room?: Room) {
     this.port = port;
     this.revisionLast = revisionLast;
     this.revisionNow = revisionNow;
     this.heardRevision = revisionLast;
-    this.follow(span).catch((error: unknown) => {
+    this.follow(span, room).catch((error: unknown) => {
       this.failure = { error };
       this.wake();
     });
@@ -75,11 +75,12 @@ export class Deletions {
     }
   }
 
-  private async follow(span: Span): Promise<void> {
+  private async follow(span: Span, room: Room | undefined): Promise<void> {
     const request = { ...span, revisionFrom: this.revisionLast + 1, progressTo: this.revisionNow, isForHistory: false };
     for await (const heard of this.port.watch(request)) {
       for (const { key, revision } of heard.deletions) {
         if (!this.has(key)) {
+          room?.take(key.length);
           this.revisions.set(byteString(key), revision);
         }
       }

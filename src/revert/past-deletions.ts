@@ -8,10 +8,12 @@ import { compareBytes } from "../base/compare-bytes.ts";
 import type { Revisions } from "./deletions.ts";
 import { differencesOf } from "./differences.ts";
 import { currentPages, type Plan, type Step, sortSteps, stepOf } from "./plan.ts";
-import { type Entry, type Heard, keyAfter, readRevision, type Span, type StorePort } from "./port.ts";
+import { type Entry, type Heard, keyAfter, type Room, readRevision, type Span, type StorePort } from "./port.ts";
 
 /** Older deletions of several keys are forgotten, with their values. */
 const OFFERED_MAX = 10;
+/** The heap for a deleted pair that is kept, and for its step in a plan. */
+const [PAIR_BYTES, STEP_BYTES] = [500, 400];
 
 /** A key as it was until `deletedAt`. */
 type Deleted = Entry & { readonly deletedAt: number };
@@ -38,9 +40,9 @@ export type Past = {
 };
 
 /** Reads back to the last compaction, and offers the deletions up to `revisionLast`. The port must report progress. */
-export async function readPast(port: StorePort, span: Span, revisions: Revisions): Promise<Past> {
+export async function readPast(port: StorePort, span: Span, revisions: Revisions, room?: Room): Promise<Past> {
   const { revisionLast, revisionNow } = revisions;
-  const finder = new Finder(revisionLast);
+  const finder = new Finder(revisionLast, room);
   for (let heardRevision = 0; heardRevision < revisionNow;) {
     heardRevision = await oldestReadable(port, span, heardRevision, revisionNow);
     try {
@@ -59,7 +61,9 @@ export async function readPast(port: StorePort, span: Span, revisions: Revisions
       heardRevision++;
     }
   }
-  return finder.result();
+  const past = finder.result();
+  room?.grow(STEP_BYTES * (past.deletions[0]?.pairs.length ?? 0));
+  return past;
 }
 
 /** The plan that restores the keys of `deletion`, but none that was written or deleted since. */
@@ -101,6 +105,7 @@ async function oldestReadable(port: StorePort, span: Span, revisionFrom: number,
 
 class Finder {
   private readonly revisionLast: number;
+  private readonly room: Room | undefined;
   private readonly lastDeleted = new Map<string, number>();
   /** Newest first. */
   private atOnce: readonly PastDeletion[] = [];
@@ -108,14 +113,20 @@ class Finder {
   private lastSingle: Deleted | undefined;
   private hasNewer = false;
 
-  constructor(revisionLast: number) {
+  constructor(revisionLast: number, room: Room | undefined) {
+    this.room = room;
     this.revisionLast = revisionLast;
   }
 
   add({ deletions }: Heard): void {
+    const keptBefore = this.keptPairs();
     let pairs: Deleted[] = [];
     for (const [at, { key, revision, previous }] of deletions.entries()) {
-      this.lastDeleted.set(byteString(key), revision);
+      const id = byteString(key);
+      if (!this.lastDeleted.has(id)) {
+        this.room?.take(key.length);
+      }
+      this.lastDeleted.set(id, revision);
       if (previous !== undefined) {
         pairs.push({ key, value: previous.value, lease: previous.lease, deletedAt: revision });
       }
@@ -124,6 +135,7 @@ class Finder {
         pairs = [];
       }
     }
+    this.room?.grow(PAIR_BYTES * (this.keptPairs() - keptBefore));
   }
 
   result(): Past {
@@ -137,6 +149,10 @@ class Finder {
       deletions.push({ kind: "at-once", revision, pairs: [lastSingle] });
     }
     return { deletions, hasNewer, lastDeleted };
+  }
+
+  private keptPairs(): number {
+    return this.atOnce.reduce((sum, { pairs }) => sum + pairs.length, this.singles.size);
   }
 
   /** The end of a lease or the release of a lock is no mistake, and could not be undone. */

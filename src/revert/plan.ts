@@ -1,7 +1,7 @@
 /** Compares the keys of a running store with an earlier state, and lists the writes that bring that state back. It writes nothing. */
 import type { Deletions } from "./deletions.ts";
 import { type Difference, differencesOf, type Pages } from "./differences.ts";
-import { type Entry, keyAfter, type Page, type Pair, type RangeOptions, type Span, type StorePort } from "./port.ts";
+import { type Entry, keyAfter, type Page, type Pair, type RangeOptions, type Room, type Span, type StorePort } from "./port.ts";
 
 /** One write. */
 export type Step = {
@@ -35,8 +35,7 @@ export type PlanOptions = {
   readonly holdsValues?: boolean;
   /** Gets the number of keys that were read so far. */
   readonly onRead?: (keys: number) => void;
-  /** Throws if the plan has no room for one more key of this length. */
-  readonly room?: { take(keyBytes: number): void };
+  readonly room?: Room;
 };
 
 /** The plan that makes the span equal to `earlier`. */

@@ -10,6 +10,9 @@ export type Pair = Entry & { readonly modRevision: number };
 /** Some pairs in the order of their keys, and the revision at which they were read. */
 export type Page = { readonly pairs: readonly Pair[]; readonly revision: number };
 
+/** Counts what is held in memory, and throws if it does not fit. `take` adds a key, and `grow` bytes, which may be negative. */
+export type Room = { take(keyBytes: number): void; grow(bytes: number): void };
+
 export type RangeOptions = { readonly revision?: number; readonly keysOnly?: boolean };
 
 export type Txn = {

@@ -16,7 +16,7 @@ import { ifStdoutFails } from "../../terminal/output/stdout.ts";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
 import { interruption } from "../../terminal/signals.ts";
 import type { StoreJob } from "../frame/command.ts";
-import { CallerPort, roomOfRevert } from "../revert/port.ts";
+import { CallerPort, NOTED_BYTES, roomOfRevert } from "../revert/port.ts";
 import { keyLines, SAMPLE_KEYS, stepLines, Tally } from "../revert/report.ts";
 import { openFor, pointFor } from "./open.ts";
 import { type ArchivePlan, planFromArchive } from "./revert/plan.ts";
@@ -40,7 +40,7 @@ export async function runRevert({ args: [url = "", prefix = ""], flags, caller }
 
   const { revision } = await readHeader();
   using port = new CallerPort(caller);
-  const deletions = new Deletions(port, span, { revisionLast: revision, revisionNow: revision });
+  const deletions = new Deletions(port, span, { revisionLast: revision, revisionNow: revision }, roomOfRevert(NOTED_BYTES));
   const { count } = await caller.read(KV.range, { ...span, countOnly: true });
   const progress = progressLine("Comparing");
   const onRead = (keys: number): void => progress(keys, count);

@@ -27,9 +27,15 @@ export class Room {
 
   /** Counts one more item. Throws a `CliError` if it does not fit. */
   take(textBytes: number): void {
+    this.count++;
+    this.grow(textBytes);
+  }
+
+  /** Counts more bytes for the items that it has, or fewer. Throws as `take` does. */
+  grow(bytes: number): void {
     const { items = "keys", itemBytes, remedy, refuse = refusal } = this.options;
-    this.textBytes += textBytes;
-    if (++this.count > ITEMS_MAX) {
+    this.textBytes += bytes;
+    if (this.count > ITEMS_MAX) {
       throw refuse(`this command holds at most ${ITEMS_MAX} ${items}`, remedy);
     }
     if (this.count * itemBytes + this.textBytes > this.heapBytes) {

@@ -17,7 +17,8 @@ const BEHIND_MS_MAX = 60_000;
 /** etcd drops a request for progress while the watch is behind, so it is repeated. */
 const ASK_EVERY_MS = 50;
 /** The heap for a key that is to be written, and for one whose deletion is only noted. */
-const [STEP_BYTES, NOTED_BYTES] = [1200, 300];
+const STEP_BYTES = 1200;
+export const NOTED_BYTES = 300;
 
 /** For the keys of a plan, or of a watch. */
 export function roomOfRevert(itemBytes = STEP_BYTES): Room {
@@ -61,7 +62,7 @@ export class CallerPort implements StorePort {
     let revision = revisionFrom - 1;
     const isBehind = (): boolean => revision < progressTo;
     const asking = setInterval(() => isBehind() && watches.askProgress(), ASK_EVERY_MS).unref();
-    const room = roomOfRevert(isForHistory ? STEP_BYTES : NOTED_BYTES);
+    const room = roomOfRevert(isForHistory ? STEP_BYTES : NOTED_BYTES); // for one response; the reader counts what it keeps
     let deletions: Array<Heard["deletions"][number]> = [];
     try {
       for await (const { header, events, fragment } of watches.from(request, { wantsProgress: isBehind, inParts: true })) {
@@ -72,6 +73,9 @@ export class CallerPort implements StorePort {
         if (!fragment) {
           revision = events.at(-1)?.kv.modRevision ?? header.revision;
           yield { deletions, revision };
+          for (const { key } of deletions) {
+            room.free(key.length);
+          }
           deletions = [];
         }
       }

@@ -69,6 +69,9 @@ export class Tally {
 
 /** Throws `error`, as a `CliError` if it is a `WatchLost`. */
 export function explainLostWatch(error: unknown): never {
+  if (error instanceof WatchLost && error.cause instanceof CliError) {
+    throw error.cause; // no room, which a new plan would not cure
+  }
   const hint = "the same command again, which makes a new plan";
   throw error instanceof WatchLost ? new CliError(error.message, { exitCode: EXIT.error, hint, cause: error.cause }) : error;
 }

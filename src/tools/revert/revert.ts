@@ -25,7 +25,7 @@ import { changeOf } from "../keys/changes.ts";
 import { absent } from "../keys/history.ts";
 import { spanOf } from "../keys/requests.ts";
 import { Bookmark } from "./bookmark.ts";
-import { CallerPort, roomOfRevert } from "./port.ts";
+import { CallerPort, NOTED_BYTES, roomOfRevert } from "./port.ts";
 import { explainLostWatch, keyLines, SAMPLE_KEYS, stepLines, Tally } from "./report.ts";
 
 /** Up to this many keys are shown one by one, and more in a summary. */
@@ -110,7 +110,7 @@ async function begin(job: StoreJob, port: CallerPort): Promise<Run> {
 
 async function planRevision(run: Run, revision: number): Promise<Planned> {
   const { job, port, span } = run;
-  const deletions = new Deletions(port, span, run);
+  const deletions = new Deletions(port, span, run, roomOfRevert(NOTED_BYTES));
   const plan = await planRevert(port, port.range(span, { revision }), { span, deletions, room: roomOfRevert() }).catch(explainLostWatch);
   if (!isSet(job.flags, "prefix") && plan.leased.length > 0) {
     const key = textOf(span.key);
@@ -126,8 +126,8 @@ async function planDeletion(run: Run): Promise<Planned> {
   if (!(await port.reportsProgress())) {
     throw refusal("this server cannot list its deletions reliably", "--rev with a revision before the deletion, or a newer etcd");
   }
-  const deletions = new Deletions(port, span, { revisionLast: revisionNow, revisionNow });
-  const past = await readPast(port, span, run);
+  const deletions = new Deletions(port, span, { revisionLast: revisionNow, revisionNow }, roomOfRevert(NOTED_BYTES));
+  const past = await readPast(port, span, run, roomOfRevert(NOTED_BYTES));
   if (run.isResumed && past.hasNewer) {
     // The bookmark may be of a run that was given up long ago.
     throw refusal(

@@ -89,6 +89,17 @@ test("a deletion of all keys is watched in parts, and reverted only as a whole",
   equal(lines, keys.map((key) => `DELETE\n${key}\nv\n${key}\n\n`).join(""));
 });
 
+test("revert counts a key once, however often the history has deleted it", async () => {
+  const start = await user.db.revision();
+  for (let round = 0; round < 150; round++) {
+    await fillKeys(caller, 1000, (at) => ({ key: Buffer.from(`queue/${at}`) }));
+    await user.db.deleteRange({ prefix: "queue/" });
+  }
+  match((await user.run("revert queue/ --prefix --dry-run", heapOf(128))).stderr, /^Dry run: 1000 keys would change\.$/m);
+  const { status, stderr } = await user.run(`revert queue/ --prefix --rev ${start} --to ${start} --dry-run`, SMALL);
+  equal(status, 0, stderr);
+});
+
 test("the keys of a lease are listed", async () => {
   await caller.write(Lease.grant, { id: LEASE, ttl: 3600 });
   await fillKeys(caller, KEYS, (at) => ({ key: Buffer.from(keys[at] as string), lease: LEASE }));
