@@ -77,7 +77,7 @@ for (const sample of [...OF_FORMATS, ...OF_RELEASES]) {
       assert.match(await command("archive extract encrypted s.db", 128), /is encrypted\ntry: --identity/);
       assert.match(await command("archive extract encrypted s.db --identity identity"), new RegExp(`^Revision ${newest.revision} `));
       const file = readFileSync(join(cwd, "s.db"));
-      assert.match(await command(`archive extract plain s.db --rev ${states[0]?.revision}`, 128), /s\.db exists/);
+      assert.match(await command(`archive extract plain s.db --rev ${states[0]?.revision}`, 1), /s\.db exists/);
       assert.deepEqual([readFileSync(join(cwd, "s.db")), statSync(join(cwd, "s.db")).mode & 0o777], [file, 0o600]);
       assert.deepEqual(readdirSync(cwd).sort(), ["encrypted", "identity", "plain", "s.db"]);
       await command(`restore s.db --to restored --address ${address}`);
