@@ -421,7 +421,7 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
   },
 
   async "it needs root, saves users, and refuses to stop encrypting"(stage, servers) {
-    await stage.refused(4, /permission denied/, "--user=reader:secret");
+    await stage.refused(1, /permission denied/, "--user=reader:secret");
     const [identity, keyFile] = [await generateIdentity(), `${stage.url}.key`];
     writeFileSync(keyFile, identity);
     const asRoot = `--user=root:${ROOT_PASSWORD}`;
