@@ -17,7 +17,7 @@ import { explainRequest } from "./failures.ts";
 import { isServerAway } from "./refusals.ts";
 
 const KEY = { key: Uint8Array.of(97) };
-const pem = (name: string): string => readFileSync(new URL(`../../../grpc/testdata/${name}.pem`, import.meta.url), "utf8");
+const pem = (name: string): string => readFileSync(new URL(`../grpc/testdata/${name}.pem`, import.meta.url), "utf8");
 const SECRET = { secret: "a-secret-that-is-long-enough-for-a-cluster" };
 
 const tlsServer = (): Server => createTlsServer({ cert: pem("server"), key: pem("server-key") });

@@ -1,7 +1,7 @@
 /** The mirror's port to one store: calls that take time, fail over, and get lost as those of a real `Caller` do. */
 import { isPassing } from "../../../src/client/checks.ts";
 import { StoreError } from "../../../src/client/error.ts";
-import { KV } from "../../../src/client/wire/etcd.ts";
+import { KV, Lease } from "../../../src/client/wire/etcd.ts";
 import { encode, type Message, type Method } from "../../../src/client/wire/protobuf.ts";
 import { FIRST_KEY } from "../../../src/core/kv/model.ts";
 import { Compacted, type RevisionSlice, type Source } from "../../../src/follow/cluster.ts";
@@ -184,7 +184,9 @@ function answer<I, O>({ cluster, id }: Member, { method, request }: Call<I, O>):
   cluster.onCall(name);
   const body = (ANSWERS[name] as (typeof ANSWERS)[string])(cluster, request as Request, () => method.encode(request));
   const header = { clusterId: store.clusterId, memberId: id, revision: store.revision };
-  return method.decode(encode((method as unknown as { readonly response: Message }).response, { ...body, header } as never));
+  // The mirror reads the keys of a lease lazily, and that codec writes only what it has read.
+  const { response } = method.path === Lease.timeToLive.path ? Lease.timeToLive : (method as unknown as { readonly response: Message });
+  return method.decode(encode(response, { ...body, header } as never));
 }
 
 function nameOf({ path }: { readonly path: string }): string {
