@@ -1,6 +1,7 @@
 /** Where a command sends a snapshot if its argument is no ordinary file. */
 import { badArgument, fileFailure } from "../errors.ts";
 import { warn } from "./print.ts";
+import { isTerminal } from "./screen.ts";
 import { writeStdout } from "./stdout.ts";
 import { isDescriptor } from "./whole-file.ts";
 
@@ -12,7 +13,7 @@ export type Pipe = { readonly name: string; write(bytes: Uint8Array): Promise<vo
 /** Stdout for `-`, or the named pipe or device at `file`. Undefined for a file, which `command` writes in its own way. */
 export async function pipeFor(file: string, command: string): Promise<Pipe | undefined> {
   if (STDOUT.includes(file)) {
-    if (process.stdout.isTTY) {
+    if (isTerminal()) {
       throw badArgument("a snapshot is not written to a terminal", `synod ${command} - > FILE`);
     }
     return { name: "stdout", write: writeStdout };

@@ -8,7 +8,7 @@ import { prepare } from "../../main/files/offline.ts";
 import { asTyped } from "../../terminal/as-typed.ts";
 import { confirm } from "../../terminal/confirm.ts";
 import { badArgument } from "../../terminal/errors.ts";
-import { isSet } from "../../terminal/flags.ts";
+import { isSet, listFlag } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output/print.ts";
 import { progressLine } from "../../terminal/output/progress.ts";
 import { interruption } from "../../terminal/signals.ts";
@@ -41,12 +41,12 @@ export async function runRecover(job: Job): Promise<void> {
   await print([asTyped(nextSteps(recovery.replica, to, address))]);
 }
 
-function directories({ args, flags: { from } }: Job): readonly string[] {
-  const texts = Array.isArray(from) ? [...from.map(String), ...args] : [];
-  if (texts.length === 0) {
+function directories({ args, flags }: Job): readonly string[] {
+  const from = listFlag(flags, "from");
+  if (from.length === 0) {
     throw badArgument("--from is missing: the data directories that are left", "synod recover --help");
   }
-  const paths = texts.map(realPath);
+  const paths = [...from, ...args].map(realPath);
   const twice = paths.find((path, i) => paths.indexOf(path) !== i);
   if (twice !== undefined) {
     throw badArgument(`--from names ${twice} twice`, "each directory once");
