@@ -30,6 +30,7 @@ const TRIAL: Pace = {
   measureMs: 300,
   productionMs: 500,
   pacedCallsMin: 0,
+  countMs: 300,
   ageMs: 0,
   idleMs: 500,
 };

@@ -2,7 +2,6 @@
  * `npm run bench -- archive`: records a store of each size in `--megabytes` into a directory, under a steady load and at full speed, and
  * extracts it. `--encrypt` adds a key of age; `--write` puts the result into bench/results/.
  */
-import assert from "node:assert/strict";
 import { fork } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
@@ -21,7 +20,7 @@ import { ROOT, SYNOD } from "../../test/support/processes.ts";
 import { runTool } from "../../test/support/snapshots.ts";
 import { type Servers, withServers } from "../../test/support/stores.ts";
 import { eachOf, pause } from "../../test/support/wait.ts";
-import type { Job, Order, Reply } from "../common/load/job.ts";
+import { type Job, type Order, outcomeOf, type Reply } from "../common/load/job.ts";
 import { numberText } from "../common/text.ts";
 
 const VALUE_BYTES = 1000;
@@ -47,9 +46,10 @@ const generator = fork(join(import.meta.dirname, "../common/load/generator.ts"))
 /** Puts a second, at full speed unless `everyMs` sets the pace. */
 async function load(servers: Servers, timing: Pick<Job, "warmUpMs" | "measureMs" | "everyMs">): Promise<number> {
   const ports = [splitAddress(servers.endpoint(await servers.leader())).port];
-  generator.send({ id: 0, job: { ...LOAD, ports, pids: [], ...timing } } satisfies Order);
+  generator.send({ id: 0, jobs: [{ ...LOAD, ports, pids: [], ...timing }] } satisfies Order);
   const [reply] = (await once(generator, "message")) as [Reply];
-  return "outcome" in reply ? reply.outcome.calls / reply.outcome.seconds : assert.fail(reply.error);
+  const { calls, seconds } = outcomeOf(reply);
+  return calls / seconds;
 }
 
 /** The values compress to about half. */

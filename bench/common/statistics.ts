@@ -1,4 +1,6 @@
 /** Medians, their spread, and the ratios of measurements taken in pairs. Pure. */
+import { shuffled } from "../../sim/scenario/random.ts";
+import type { Prng } from "../../src/base/prng.ts";
 
 /** The middle of some figures, and the smallest and the largest of them. */
 export type Spread = { readonly median: number; readonly min: number; readonly max: number };
@@ -12,6 +14,12 @@ export function spread(figures: readonly number[]): Spread {
   const upper = sorted[Math.floor(middle)] as number;
   const lower = sorted[Math.ceil(middle) - 1] as number;
   return { median: (lower + upper) / 2, min: sorted[0] as number, max: sorted.at(-1) as number };
+}
+
+/** For each of `parts`, the figure that this part of all stay below; 0 where there are none. */
+export function quantiles(figures: readonly number[], parts: readonly number[]): number[] {
+  const sorted = Float64Array.from(figures).sort();
+  return parts.map((part) => sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * part))] ?? 0);
 }
 
 /** How many times better the first figure of each pair is. A ratio above 1 always favours the first system. */
@@ -34,4 +42,9 @@ export function bothWays(ratios: readonly number[]): number[] {
 export function turns(sides: number, round: number): number[] {
   const order = [...Array(sides).keys()];
   return round % 2 === 0 ? order : order.reverse();
+}
+
+/** Each side `count` times, never more than one turn ahead. The order is random, so that no periodic work always falls to one side. */
+export function randomTurns(prng: Prng, sides: number, count: number): number[] {
+  return Array.from({ length: count }, () => shuffled(prng, [...Array(sides).keys()])).flat();
 }

@@ -22,7 +22,7 @@ const MIB = 2 ** 20;
 const script = (path: string): string => join(import.meta.dirname, path);
 
 async function run(generator: ChildProcess, job: Job): Promise<Reply> {
-  generator.send({ id: 0, job } satisfies Order);
+  generator.send({ id: 0, jobs: [job] } satisfies Order);
   const [reply] = await once(generator, "message");
   return reply;
 }
@@ -49,7 +49,7 @@ async function measure(system: System, attack: Attack, generator: ChildProcess, 
     }, SAMPLE_MS);
     attacker = fork(script("attacker.ts"), [system.protocol.api, String(port), attack.name]);
     const reply = await run(generator, { ...job, everyMs: PUT_EVERY_MS });
-    const noticed = "error" in reply ? `failed: ${reply.error}` : `${reply.outcome.p99Ms.toFixed(1)} ms`;
+    const noticed = "error" in reply ? `failed: ${reply.error}` : `${reply.outcomes[0]?.p99Ms.toFixed(1)} ms`;
     return `${Math.round(before / MIB)} → ${Math.round(highest / MIB)} MiB | ${noticed}`;
   } catch (error) {
     return ` | ${(error as Error).message}`; // a failure, such as a dead server, is a result too

@@ -1,13 +1,12 @@
 /** The rows of `npm run bench -- large`. Each gets a new server, and a size of which 1 is the full one. None may take a wrong answer for a success. */
 
-import assert from "node:assert/strict";
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { RangeRequestSchema } from "../../src/api/gen/etcd/rpc_pb.ts";
 import { Keys, keyOf } from "../common/keys.ts";
-import type { Job, Order, Reply } from "../common/load/job.ts";
+import { type Job, type Order, outcomeOf, type Reply } from "../common/load/job.ts";
 import { type Noticed, politelyBeside } from "./polite.ts";
 import type { Read, Reading } from "./readers.ts";
 import type { Store } from "./store.ts";
@@ -74,12 +73,12 @@ async function* writers(store: Store, size: number, inFlight: number): AsyncGene
   const calls = { connections: 1, streams: Math.ceil(inFlight * size), keys: 1000, valueBytes: 256, putShare: 1, mayFail: true };
   const job: Job = { api: "etcd", isEncrypted: false, ports: [store.port], pids: [], warmUpMs: 0, measureMs: loadMs(size), ...calls };
   const generator = forked("../common/load/generator.ts"); // the warm-up is for its code too
-  const write = (streams: number) => (): Promise<Reply> => reportOf(generator, { id: 1, job: { ...job, streams } });
+  const write = (streams: number) => (): Promise<Reply> => reportOf(generator, { id: 1, jobs: [{ ...job, streams }] });
   const warmUp = write(Math.min(job.streams, WARM_UP_PUTS));
   const [noticed, reply] = await politelyBeside(store.address, write(job.streams), warmUp).finally(() => generator.kill());
-  assert.ok("outcome" in reply, JSON.stringify(reply));
-  yield { name: "puts a second", value: reply.outcome.calls / reply.outcome.seconds };
-  yield { name: "puts that failed", value: reply.outcome.failures, target: { atMost: 0 } };
+  const outcome = outcomeOf(reply);
+  yield { name: "puts a second", value: outcome.calls / outcome.seconds };
+  yield { name: "puts that failed", value: outcome.failures, target: { atMost: 0 } };
   yield* politeFigures(noticed);
 }
 

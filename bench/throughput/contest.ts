@@ -6,12 +6,14 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { nextU32, type Prng, seedPrng } from "../../src/base/prng.ts";
 import type { Servers } from "../../test/support/stores.ts";
 import { cpuMeter, cpuMicros, privateBytes, residentBytes, threadMicros } from "../../test/support/usage.ts";
-import type { Job, Order, Outcome, Reply } from "../common/load/job.ts";
-import { turns } from "../common/statistics.ts";
+import { type Job, type Order, type Outcome, outcomesOf, type Reply } from "../common/load/job.ts";
+import { randomTurns, turns } from "../common/statistics.ts";
 import { empty, inProduction, type Protocol, type System, start, type View, viewOf } from "../common/systems.ts";
 import { underApiServers } from "./api-server.ts";
+import { type Counts, count, countable } from "./counts.ts";
 import type { Figures } from "./figures.ts";
 import { fill, restart } from "./restart.ts";
 import type { Row } from "./rows.ts";
@@ -23,13 +25,16 @@ export type Pace = {
   readonly clusterWarmUpMs: number;
   /** Before the first turn of a row, under that row's load. */
   readonly firstWarmUpMs: number;
-  /** Before each turn. */
-  readonly warmUpMs: number;
+  /** Of the order of the turns, and of the calls. */
+  readonly seed: number;
+  /** The measured time of each system in a round of load. */
   readonly measureMs: number;
-  /** A turn of a production row, which needs more calls than a second has. */
+  /** The same for a production row, which needs more calls than a second has. */
   readonly productionMs: number;
   /** A paced one goes on for at least this many calls, so that its p99 is more than its few slowest. */
   readonly pacedCallsMin?: number;
+  /** The time in which messages, timers, syncs and wake-ups are counted. */
+  readonly countMs: number;
   /** How long a cluster is idle before its CPU time counts, and one round of that. */
   readonly ageMs: number;
   readonly idleMs: number;
@@ -38,10 +43,19 @@ export type Pace = {
   readonly faultMs: number;
 };
 
+/** The figures of each system, round by round, and its counts for a call or for a second of idling. */
+export type Measured = { readonly figures: ReadonlyArray<readonly Figures[]>; readonly counts?: readonly Counts[] };
+
 /** The running servers of a system. */
 type Cluster = { readonly system: System; readonly protocol: Protocol; readonly servers: Servers };
 
 const ATTEMPTS_MAX = 3;
+/** A machine's speed changes from second to second. Turns this short let all systems of a round meet the same changes. */
+const SHORT_TURN_MS = 300;
+/** Before each turn. etcd commits its database up to 100 ms after a write, so a turn inherits as much of that work as it leaves. */
+const TURN_WARM_UP_MS = 100;
+/** Before a turn at saturation, in which the queues must fill. */
+const LONG_TURN_WARM_UP_MS = 200;
 /** etcd is compiled ahead and runs at its full rate at once, so it gets only this part of each warm-up. */
 const ETCD_WARM_UP_SHARE = 1 / 4;
 /** Code that runs once for each batch gets hot only where batches are small. That takes longest, so it has most of the warm-up. */
@@ -56,15 +70,17 @@ export class Contest {
   private readonly generator: ChildProcess = fork(join(import.meta.dirname, "../common/load/generator.ts"));
   private readonly pace: Pace;
   private readonly jobs = new Map<number, (reply: Reply) => void>();
+  private readonly prng: Prng;
   private jobsSent = 0;
   /** The clusters that the rows of load share. */
   private warm: readonly Cluster[] = [];
   private warmKind: Row["kind"] = "load";
-  /** Turns that had to be taken again, in words. */
+  /** Rounds that had to be taken again, in words. */
   readonly repeated: string[] = [];
 
   constructor(pace: Pace) {
     this.pace = pace;
+    this.prng = seedPrng(pace.seed);
     this.generator.on("message", (reply: Reply) => this.jobs.get(reply.id)?.(reply));
   }
 
@@ -73,8 +89,7 @@ export class Contest {
     this.generator.disconnect();
   }
 
-  /** The figures of each system, round by round. */
-  async measure(row: Row, systems: readonly System[]): Promise<Figures[][]> {
+  async measure(row: Row, systems: readonly System[]): Promise<Measured> {
     const { kind } = row;
     if (kind !== this.warmKind || systems.some((system, side) => this.warm[side]?.system !== system)) {
       await this.endWarm();
@@ -83,7 +98,7 @@ export class Contest {
       case "idle":
         return await this.withClusters(row, systems, (clusters) => this.idle(clusters));
       case "restart":
-        return await this.withClusters(row, systems, (clusters) => this.restarts(row, clusters));
+        return { figures: await this.withClusters(row, systems, (clusters) => this.restarts(row, clusters)) };
       case "production":
       case "load":
         this.warmKind = kind;
@@ -92,11 +107,13 @@ export class Contest {
           throw error;
         });
       case "api-server":
-        return await this.apiServers(row, systems);
+        return { figures: await this.apiServers(row, systems) };
       case "kill":
-        return await this.inTurns(row, systems, (system) =>
-          this.withClusters(row, [system], ([cluster]) => this.disturb(row, cluster as Cluster)),
-        );
+        return {
+          figures: await this.inTurns(row, systems, (system) =>
+            this.withClusters(row, [system], ([cluster]) => this.disturb(row, cluster as Cluster)),
+          ),
+        };
     }
   }
 
@@ -109,8 +126,8 @@ export class Contest {
   }
 
   /** The order of the sides in each round. */
-  private roundsOf({ roundsFactor }: Row, sides: number): number[][] {
-    return Array.from({ length: Math.round(this.pace.rounds * roundsFactor) }, (_, round) => turns(sides, round));
+  private roundsOf(row: Row, sides: number): number[][] {
+    return Array.from({ length: roundCount(row, this.pace) }, (_, round) => turns(sides, round));
   }
 
   private async apiServers(row: Row, systems: readonly System[]): Promise<Figures[][]> {
@@ -137,27 +154,27 @@ export class Contest {
     this.warm = [];
   }
 
-  private async loads(row: Row, systems: readonly System[]): Promise<Figures[][]> {
+  private async loads(row: Row, systems: readonly System[]): Promise<Measured> {
     if (this.warm.length === 0) {
       this.warm = await startAll(row, systems);
       for (const cluster of this.warm) {
-        await this.again(`warming up ${cluster.system.name}`, () => this.warmUp(cluster, this.pace.clusterWarmUpMs));
+        await this.again("warming up", () => this.warmUp(cluster, this.pace.clusterWarmUpMs));
       }
     }
     await Promise.all(this.warm.map(({ servers }) => empty(servers)));
     for (const cluster of this.warm) {
-      await this.again(`${row.name}: warming up ${cluster.system.name}`, async () => {
+      await this.again(`${row.name}, warming up`, async () => {
         await this.writeKeys(row, cluster);
         const view = await viewOf(cluster.servers);
         const measureMs = shareOf(cluster) * this.pace.firstWarmUpMs;
-        await this.run({ ...baseJob(cluster, view), ...row.load, ports: portsOf(row, view), measureMs });
+        await this.run({ ...jobOf(row, cluster, view), measureMs });
       });
     }
-    return await this.inTurns(row, this.warm, (cluster) => this.load(row, cluster, this.warm));
+    return { figures: await this.loadRounds(row) };
   }
 
   /** The clusters are warmed by the row's mix with one call in flight at each server, so that batches are small. */
-  private async production(row: Row, systems: readonly System[]): Promise<Figures[][]> {
+  private async production(row: Row, systems: readonly System[]): Promise<Measured> {
     const { everyMs: _, ...unpaced } = row.load;
     const run = async (cluster: Cluster, load: Row["load"], millis: number): Promise<void> => {
       const view = await viewOf(cluster.servers);
@@ -166,12 +183,24 @@ export class Contest {
     if (this.warm.length === 0) {
       this.warm = await startAll(row, systems);
       for (const cluster of this.warm) {
-        await this.again(`filling ${cluster.system.name}`, () => run(cluster, { ...unpaced, streams: 16 }, 0));
-        await this.again(`warming up ${cluster.system.name}`, () => run(cluster, { ...unpaced, streams: 1 }, this.pace.clusterWarmUpMs));
+        await this.again("filling", () => run(cluster, { ...unpaced, streams: 16 }, 0));
+        await this.again("warming up", () => run(cluster, { ...unpaced, streams: 1 }, this.pace.clusterWarmUpMs));
       }
     }
     await Promise.all(this.warm.map((cluster) => this.again(row.name, () => run(cluster, row.load, this.pace.firstWarmUpMs))));
-    return await this.inTurns(row, this.warm, (cluster) => this.load(row, cluster, this.warm));
+    const figures = await this.loadRounds(row);
+    return row.load.everyMs === undefined ? { figures } : { figures, counts: await this.countCalls(row) };
+  }
+
+  /** One cluster after the other, since calls that wait for a core would share their messages and syncs. */
+  private async countCalls(row: Row): Promise<Counts[]> {
+    const counts: Counts[] = [];
+    const seed = nextU32(this.prng);
+    for (const cluster of this.warm) {
+      const job = { ...jobOf(row, cluster, await viewOf(cluster.servers)), seed, measureMs: this.pace.countMs };
+      counts.push(await count(cluster.servers, async () => (await this.run(job)).calls));
+    }
+    return counts;
   }
 
   /** Writes every key of the row once. */
@@ -189,32 +218,41 @@ export class Contest {
     await this.run({ ...job, connections: 2, streams: 1, putShare: 0.8, measureMs: LONE_SHARE * total });
   }
 
-  private async load(row: Row, cluster: Cluster, all: readonly Cluster[]): Promise<Figures> {
-    return await this.again(`${row.name}: ${cluster.system.name}`, async () => {
-      const before = await viewOf(cluster.servers);
-      const [coordinator] = before.servers;
-      const pacedMs = (this.pace.pacedCallsMin ?? 0) * (row.load.everyMs ?? 0);
-      const measureMs = row.kind === "production" ? Math.max(this.pace.productionMs, pacedMs) : this.pace.measureMs;
-      const { warmUpMs } = this.pace;
-      const othersPercent = cpuMeter(all.filter((other) => other !== cluster).flatMap(pidsOf));
-      const mainShare = mainThreadMeter(coordinator?.pid as number);
-      const outcome = await this.run({ ...baseJob(cluster, before), ...row.load, ports: portsOf(row, before), warmUpMs, measureMs });
-      const after = await viewOf(cluster.servers);
-      if (after.servers[0]?.pid !== coordinator?.pid) {
-        throw new Error("the coordinator changed during the turn");
-      }
-      if (outcome.calls === 0) {
-        throw new Error("no call was answered during the turn");
-      }
-      if (after.revision - before.revision !== outcome.puts) {
-        throw new Error(`${outcome.puts} puts were acknowledged, and the revision rose by ${after.revision - before.revision}`);
-      }
-      return { ...loadFigures(outcome, mainShare()), othersPercent: othersPercent() };
-    });
+  private async loadRounds(row: Row): Promise<Figures[][]> {
+    const rounds: Figures[][] = [];
+    for (let round = 0; round < roundCount(row, this.pace); round++) {
+      rounds.push(await this.again(row.name, () => this.loadRound(row)));
+    }
+    return this.warm.map((_, side) => rounds.map((round) => round[side] as Figures));
+  }
+
+  /** The warm clusters get the same calls, in turns. A cluster at saturation has one turn, since its work would spill into the next. */
+  private async loadRound(row: Row): Promise<Figures[]> {
+    const { everyMs, connections, streams } = row.load;
+    const pacedMs = (this.pace.pacedCallsMin ?? 0) * (everyMs ?? 0);
+    const roundMs = row.kind === "production" ? Math.max(this.pace.productionMs, pacedMs) : this.pace.measureMs;
+    const isLight = everyMs !== undefined || connections * streams === 1;
+    const turnCount = isLight ? Math.ceil(roundMs / SHORT_TURN_MS) : 1;
+    const timing = { seed: nextU32(this.prng), warmUpMs: isLight ? TURN_WARM_UP_MS : LONG_TURN_WARM_UP_MS, measureMs: roundMs / turnCount };
+    const sides = await Promise.all(
+      this.warm.map(async (cluster) => {
+        const before = await viewOf(cluster.servers);
+        return { cluster, before, mainShare: mainThreadMeter(before.servers[0]?.pid as number) };
+      }),
+    );
+    const jobs = sides.map(({ cluster, before }) => ({ ...jobOf(row, cluster, before), ...timing }));
+    const outcomes = await this.runInTurns(jobs, randomTurns(this.prng, jobs.length, turnCount));
+    return await Promise.all(
+      sides.map(async ({ cluster, before, mainShare }, side) => {
+        const outcome = outcomes[side] as Outcome;
+        await checkRound(cluster, before, outcome);
+        return loadFigures(outcome, mainShare());
+      }),
+    );
   }
 
   private async disturb(row: Row, cluster: Cluster): Promise<Figures> {
-    await this.again(`${row.name}: warming up ${cluster.system.name}`, () => this.warmUp(cluster, this.pace.firstWarmUpMs));
+    await this.again(`${row.name}, warming up`, () => this.warmUp(cluster, this.pace.firstWarmUpMs));
     const before = await viewOf(cluster.servers);
     const coordinator = await cluster.servers.leader();
     cluster.servers.cluster.server(coordinator).mayEnd(true);
@@ -233,8 +271,8 @@ export class Contest {
   }
 
   /** All clusters at the same time, since they hardly disturb each other. Nothing warms them up but their age. */
-  private async idle(clusters: readonly Cluster[]): Promise<Figures[][]> {
-    const { rounds, ageMs, idleMs } = this.pace;
+  private async idle(clusters: readonly Cluster[]): Promise<Measured> {
+    const { rounds, ageMs, idleMs, countMs } = this.pace;
     const figures: Figures[][] = clusters.map(() => []);
     await sleep(ageMs);
     for (let round = 0; round < rounds; round++) {
@@ -244,10 +282,11 @@ export class Contest {
         figures[side]?.push({ cpuPercent: percent() / pids.length, residentMiB: meanMiB(pids), privateMiB: meanMiB(pids, privateBytes) });
       }
     }
+    const counts = await Promise.all(clusters.map(({ servers }) => count(servers, () => sleep(countMs, countMs / 1000))));
     for (const { servers } of clusters) {
       servers.cluster.assertNoCrash();
     }
-    return figures;
+    return { figures, counts };
   }
 
   /** Memory is taken once, at rest before the first restart. */
@@ -264,7 +303,7 @@ export class Contest {
     }));
   }
 
-  /** A busy machine can cost a cluster its coordinator, and calls with it: such a turn is taken again, and the results say so. */
+  /** A busy machine can cost a cluster its coordinator, and calls with it: such a round is taken again, and the results say so. */
   private async again<T>(what: string, measure: () => Promise<T>): Promise<T> {
     for (let attempt = 1; ; attempt++) {
       try {
@@ -282,14 +321,28 @@ export class Contest {
   }
 
   private async run(job: Job): Promise<Outcome> {
+    return (await this.runInTurns([job], [0]))[0] as Outcome;
+  }
+
+  private async runInTurns(jobs: readonly Job[], order: readonly number[]): Promise<readonly Outcome[]> {
     const id = this.jobsSent++;
-    this.generator.send({ id, job } satisfies Order);
+    this.generator.send({ id, jobs, turns: order } satisfies Order);
     const reply = await new Promise<Reply>((resolve) => this.jobs.set(id, resolve));
     this.jobs.delete(id);
-    if ("error" in reply) {
-      throw new Error(reply.error);
-    }
-    return reply.outcome;
+    return outcomesOf(reply);
+  }
+}
+
+async function checkRound({ system, servers }: Cluster, before: View, { calls, puts }: Outcome): Promise<void> {
+  const after = await viewOf(servers);
+  if (after.servers[0]?.pid !== before.servers[0]?.pid) {
+    throw new Error(`${system.name}: the coordinator changed during the round`);
+  }
+  if (calls === 0) {
+    throw new Error(`${system.name}: no call was answered during the round`);
+  }
+  if (after.revision - before.revision !== puts) {
+    throw new Error(`${system.name}: ${puts} puts were acknowledged, and the revision rose by ${after.revision - before.revision}`);
   }
 }
 
@@ -297,7 +350,7 @@ async function startAll(row: Row, systems: readonly System[]): Promise<readonly 
   const clusters: Cluster[] = [];
   try {
     for (const system of systems) {
-      const setUp = ["production", "api-server", "idle"].includes(row.kind) ? inProduction(system) : system;
+      const setUp = setUpFor(row, system);
       const servers = await start(setUp, row.servers);
       clusters.push({ system, protocol: setUp.protocol, servers });
     }
@@ -308,17 +361,30 @@ async function startAll(row: Row, systems: readonly System[]): Promise<readonly 
   }
 }
 
+function setUpFor({ kind }: Row, system: System): System {
+  if (kind === "production" || kind === "idle") {
+    return countable(inProduction(system));
+  }
+  return kind === "api-server" ? inProduction(system) : system;
+}
+
 const closeAll = (clusters: readonly Cluster[]): Promise<unknown> => Promise.all(clusters.map(({ servers }) => servers.close()));
+const roundCount = ({ roundsFactor }: Row, { rounds }: Pace): number => Math.round(rounds * roundsFactor);
 const serversOf = ({ servers }: Cluster): Servers => servers;
 const shareOf = ({ system }: Cluster): number => (system.kind === "etcd" ? ETCD_WARM_UP_SHARE : 1);
 
-function baseJob(cluster: Cluster, view: View): Pick<Job, "api" | "isEncrypted" | "ports" | "pids" | "warmUpMs"> {
+function baseJob(cluster: Cluster, view: View): Pick<Job, "name" | "api" | "isEncrypted" | "ports" | "pids" | "warmUpMs"> {
   return {
+    name: cluster.system.name,
     ...cluster.protocol,
     ports: view.servers.slice(0, 1).map((server) => server.port),
     pids: view.servers.map((server) => server.pid),
     warmUpMs: 0,
   };
+}
+
+function jobOf(row: Row, cluster: Cluster, view: View): Omit<Job, "measureMs"> {
+  return { ...baseJob(cluster, view), ...row.load, ports: portsOf(row, view) };
 }
 
 function portsOf({ kind }: Row, { servers }: View): readonly number[] {

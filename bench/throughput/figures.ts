@@ -1,4 +1,4 @@
-/** The figures of one turn; the row's kind decides which there are. */
+/** The figures of one round; the row's kind decides which there are. */
 export type Figures = {
   readonly perSecond?: number;
   readonly p50Ms?: number;
@@ -16,8 +16,6 @@ export type Figures = {
   /** As `startCpuMs` and `clusterMicros`, for the third API server on one cluster. */
   readonly warmStartCpuMs?: number;
   readonly warmClusterMicros?: number;
-  /** Percent of one core that the clusters used whose turn it was not. */
-  readonly othersPercent?: number;
   /** CPU time per call: of all servers together, of the coordinator, of a follower (the mean), of the load generator. */
   readonly clusterMicros?: number;
   readonly coordinatorMicros?: number;

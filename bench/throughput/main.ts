@@ -28,13 +28,15 @@ const HELP = `Usage: npm run bench -- [options]
   --quick         eight rows, three short rounds, and no control of a commit against itself
   --rows NAMES    only these rows, or parts of their names, parted by commas
   --rounds N      in place of five, or three with --quick
+  --seconds N     the measured time of each system in a round of load; with --floods, of each flood (default 10)
+  --warm-up N     the seconds of load that a cluster gets first, in place of 20, or 8 with --quick
+  --seed N        the seed of the calls, and of the order of the turns; default: a random one
   --node PATH     Synod under this Node.js too, in the same turns; with --compare, both commits under it
   --compare REV   against another commit of Synod, or a folder with a built one, in place of etcd
   --apis          Synod's etcd API against its own, in place of etcd
   --tls           clients with TLS against clients without, in place of etcd
   --write         write the table to bench/results/; "npm run bench -- all" writes the manual
   --floods        in place of the rows: memory and latency under the floods of docs/reference/access.md
-  --seconds N     the length of each flood; default 10
 
 Rows: ${ROWS.map((row) => row.name).join(", ")}`;
 
@@ -83,6 +85,20 @@ function chooseSystems({ compare, node, tls = false, apis = false }: Choice): Sy
   return [...(node === undefined ? [] : [synodAt(ROOT, { node })]), synodAt(ROOT), ...etcd];
 }
 
+const millisOf = (flag: string, seconds: string): number => 1000 * numberOf(flag, seconds, { min: 0.1, max: 600, isWhole: false });
+
+function paceOf(usual: Pace, flags: Partial<Record<"rounds" | "seconds" | "warm-up" | "seed", string>>): Pace {
+  const { rounds, seconds, "warm-up": warmUp, seed } = flags;
+  const roundMs = seconds === undefined ? undefined : millisOf("seconds", seconds);
+  return {
+    ...usual,
+    ...(rounds !== undefined && { rounds: numberOf("rounds", rounds, { min: 1, max: 100, isWhole: true }) }),
+    ...(roundMs !== undefined && { measureMs: roundMs, productionMs: roundMs, pacedCallsMin: 0 }),
+    ...(warmUp !== undefined && { clusterWarmUpMs: millisOf("warm-up", warmUp) }),
+    ...(seed !== undefined && { seed: numberOf("seed", seed, { min: 0, max: 2 ** 32, isWhole: true }) }),
+  };
+}
+
 /** Adds to each row the ratios of each system against itself. */
 async function withNoChange(run: Run, systems: readonly System[]): Promise<Run> {
   const selves: Run[] = [];
@@ -115,7 +131,9 @@ async function main(): Promise<void> {
       apis: { type: "boolean", default: false },
       write: { type: "boolean", default: false },
       floods: { type: "boolean", default: false },
-      seconds: { type: "string", default: "10" },
+      seconds: { type: "string" },
+      "warm-up": { type: "string" },
+      seed: { type: "string" },
       help: { type: "boolean", default: false },
     },
   });
@@ -123,7 +141,7 @@ async function main(): Promise<void> {
     console.log(HELP);
     return;
   }
-  const isPartial = values.quick || values.rows !== undefined || values.rounds !== undefined;
+  const isPartial = values.quick || [values.rows, values.rounds, values["warm-up"], !values.floods && values.seconds].some(Boolean);
   if (values.write && (values.apis || values.compare !== undefined || (isPartial && !values.tls))) {
     fail("--write is for the whole benchmark, for --tls and --floods");
   }
@@ -138,16 +156,14 @@ async function main(): Promise<void> {
     }
   };
   if (values.floods) {
-    const floodMs = 1000 * numberOf("seconds", values.seconds, { min: 0.1, max: 600, isWhole: false });
+    const floodMs = millisOf("seconds", values.seconds ?? "10");
     publish("floods", `${systems.map(fullName).join(" and ")}. ${MACHINE_TEXT}\n\n${await measureFloods(systems, floodMs)}`);
     return;
   }
   const rows = pickRows(values.rows ?? (values.tls && !values.quick ? TLS_ROWS : undefined), values.quick).filter(
     (row) => (!values.apis || hasEitherApi(row)) && !(values.tls && row.kind === "production"),
   );
-  const pace = values.quick ? QUICK : FULL;
-  const rounds = numberOf("rounds", values.rounds ?? `${pace.rounds}`, { min: 1, max: 100, isWhole: true });
-  const measured = await measureAll(rows, systems, { ...pace, rounds });
+  const measured = await measureAll(rows, systems, paceOf(values.quick ? QUICK : FULL, values));
   const run = values.compare === undefined || values.quick ? measured : await withNoChange(measured, systems);
   publish(values.tls ? "tls" : "benchmark", passage(run));
 }

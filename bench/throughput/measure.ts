@@ -1,5 +1,6 @@
 /** Measures rows one after another. A row that fails is noted, and the others go on. */
 
+import { randomInt } from "node:crypto";
 import type { System } from "../common/systems.ts";
 import { Contest, type Pace } from "./contest.ts";
 import { type RowResult, type Run, summary } from "./report.ts";
@@ -9,10 +10,11 @@ export const FULL: Pace = {
   rounds: 5,
   clusterWarmUpMs: 20_000,
   firstWarmUpMs: 2000,
-  warmUpMs: 200,
+  seed: randomInt(1e6),
   measureMs: 1000,
   productionMs: 3000,
   pacedCallsMin: 1800,
+  countMs: 4000,
   ageMs: 30_000,
   idleMs: 2000,
   faultMs: 3000,
@@ -27,7 +29,7 @@ export async function measureAll(rows: readonly Row[], systems: readonly System[
   try {
     for (const row of rows) {
       try {
-        const result = { row, figures: await contest.measure(row, systems) };
+        const result = { row, ...(await contest.measure(row, systems)) };
         console.error(summary({ systems, pace, results: [result], remarks: [] }));
         results.push(result);
       } catch (error) {

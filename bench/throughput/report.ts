@@ -5,14 +5,13 @@ import { MACHINE, MACHINE_TEXT, tableOf } from "../../test/support/page.ts";
 import { type Bar, drawChart, ratioText } from "../common/chart.ts";
 import { pairRatios, type Spread, spread } from "../common/statistics.ts";
 import { fullName, type Named, numberText } from "../common/text.ts";
-import type { Pace } from "./contest.ts";
+import type { Measured, Pace } from "./contest.ts";
+import type { Counts } from "./counts.ts";
 import type { Figures } from "./figures.ts";
 import type { Row } from "./rows.ts";
 
-/** One row: the figures of each system, round by round. */
-export type RowResult = {
+export type RowResult = Measured & {
   readonly row: Row;
-  readonly figures: ReadonlyArray<readonly Figures[]>;
   /** The ratios of systems that were measured against themselves. */
   readonly noChange?: readonly number[];
 };
@@ -22,7 +21,7 @@ export type Run = {
   readonly systems: readonly Named[];
   readonly pace: Pace;
   readonly results: readonly RowResult[];
-  /** Turns that were taken again, and rows that failed. */
+  /** Rounds that were taken again, and rows that failed. */
   readonly remarks: readonly string[];
 };
 
@@ -95,7 +94,6 @@ const DETAILS = [
   ["coordinatorMicros", "coordinator µs", cell],
   ["followerMicros", "follower µs", cell],
   ["startMs", "first read ms", cell],
-  ["othersPercent", "other clusters % CPU", cell],
 ] as const;
 
 /** Each row in one line, for the terminal while others are still measured. */
@@ -139,6 +137,24 @@ export function table({ systems, results }: Run): string {
   return tableOf(heads, lines);
 }
 
+const COUNTED: ReadonlyArray<readonly [keyof Counts, string]> = [
+  ["messages", "messages"],
+  ["timers", "timers"],
+  ["syncs", "syncs of the log"],
+  ["wakeUps", "wake-ups"],
+];
+
+/** The table of the rows that have counts, if there are any. */
+export function countsTable({ systems, results }: Run): string[] {
+  const lines = results.flatMap(({ row, counts }) => {
+    const text = (name: keyof Counts): string => (counts ?? []).map(({ [name]: n }) => (n === undefined ? "?" : numberText(n))).join(" / ");
+    const title = `${row.name}, ${row.kind === "idle" ? "each second" : "each call"}`;
+    return counts === undefined ? [] : [[title, ...COUNTED.map(([name]) => text(name))]];
+  });
+  const heads = [systems.map(({ name }) => name).join(" / "), ...COUNTED.map(([, title]) => title)];
+  return lines.length === 0 ? [] : [tableOf(heads, lines)];
+}
+
 function chart(run: Run): string {
   const [main = run, other] = pairsOf(run);
   const [first, second] = main.systems as readonly [Named, Named];
@@ -164,7 +180,7 @@ function startText({ results }: Run): string[] {
 
 /** The paragraph of remarks, if there are any. */
 export function remarksText({ remarks }: Run): string[] {
-  const lines = ["Turns that were taken again, and rows that failed:", ...remarks.map((remark) => `- ${remark}`)];
+  const lines = ["Rounds that were taken again, and rows that failed:", ...remarks.map((remark) => `- ${remark}`)];
   return remarks.length === 0 ? [] : [lines.join("\n")];
 }
 
@@ -175,13 +191,14 @@ export function passage(run: Run): string {
   const times = [
     ...(results.some(({ row }) => row.kind === "load") ? [`rounds of ${pace.measureMs / 1000} s`] : []),
     ...(results.some(({ row }) => row.judged.figure === "cpuPercent") ? [`idle after ${pace.ageMs / 60_000} min`] : []),
+    `seed ${pace.seed}`,
   ];
   const tables = pairsOf(run).flatMap((pair) => [
     ...(systems.length > 2 ? [`**Synod on Node ${pair.systems[0]?.node?.version}**`] : []),
     table(pair),
     ...startText(pair),
   ]);
-  return [`${[names, ...times].join(", ")}. ${MACHINE_TEXT}`, ...tables, ...remarksText(run)].join("\n\n");
+  return [`${[names, ...times].join(", ")}. ${MACHINE_TEXT}`, ...tables, ...countsTable(run), ...remarksText(run)].join("\n\n");
 }
 
 /** Writes `latest.svg`, the chart of docs/internals/performance.md, and `latest.json` with the figures of every round. */

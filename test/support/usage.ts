@@ -60,6 +60,13 @@ export function threadMicros(pid: number, thread = `${pid}`): number {
   }
 }
 
+/** How often the threads of a process have slept, and so were woken. Leaves out threads that have ended. */
+export function wakeUps(pid: number): number {
+  const sleepsOf = (thread: string): number =>
+    Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/task/${thread}/status`, "utf8"))?.[1]);
+  return readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => sum + sleepsOf(thread), 0);
+}
+
 /** Resident memory of a process. Bytes. */
 export const residentBytes = (pid: number): number => statusBytes(pid, "VmRSS");
 

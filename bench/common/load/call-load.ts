@@ -1,4 +1,6 @@
 /** Unary calls of a job: what each asks, and when the next one leaves. */
+import { randomInt } from "node:crypto";
+import { nextChance, nextInt, type Prng, seedPrng } from "../../../src/base/prng.ts";
 import { Call, type Method } from "./call.ts";
 import { Connection } from "./connection.ts";
 import { FreshGets, TxnPuts } from "./etcd-messages.ts";
@@ -24,6 +26,7 @@ export class CallLoad implements Load {
   private readonly connections: readonly Connection[];
   private readonly put: Method;
   private readonly get: Method;
+  private readonly prng: Prng;
   private timer: NodeJS.Timeout | undefined;
   private sending = true;
   private onIdle: () => void = () => {};
@@ -35,6 +38,7 @@ export class CallLoad implements Load {
     this.tally = tally;
     this.onGood = onGood ?? ((call) => call.missed || tally.good(call.sentAt));
     this.onChosen = onChosen;
+    this.prng = seedPrng(job.seed ?? randomInt(2 ** 32));
     const isGuarded = work === "txn-puts" || (work === "production" && job.measureMs > 0);
     this.put = isGuarded ? new TxnPuts(valueBytes) : new Puts(APIS[api], valueBytes);
     this.get = work === "production" ? new FreshGets(valueBytes) : new Gets(APIS[api], valueBytes);
@@ -55,6 +59,7 @@ export class CallLoad implements Load {
   }
 
   start(): void {
+    this.sending = true;
     if (this.job.everyMs !== undefined) {
       this.sendEvery(this.job.everyMs);
       return;
@@ -109,8 +114,8 @@ export class CallLoad implements Load {
       }
       call.key = this.nextKey++;
     } else {
-      call.key = work === "txn-puts" ? call.slot : keys === 1 ? 0 : Math.floor(Math.random() * keys);
-      call.method = putShare === 1 || (putShare > 0 && Math.random() < putShare) ? this.put : this.get;
+      call.key = work === "txn-puts" ? call.slot : keys === 1 ? 0 : nextInt(this.prng, 0, keys);
+      call.method = putShare === 1 || (putShare > 0 && nextChance(this.prng, putShare)) ? this.put : this.get;
     }
     call.missed = false;
     this.onChosen?.(call);

@@ -9,6 +9,8 @@ import type { ApiName } from "./messages.ts";
 export type Work = "txn-puts" | "keep-alives" | "production";
 
 export type Job = {
+  /** Begins the text of an error. */
+  readonly name?: string;
   readonly api: ApiName;
   readonly work?: Work;
   /** Each call tells a timeout of its own, as those of Go's client do. */
@@ -27,8 +29,11 @@ export type Job = {
   readonly putShare: number;
   /** Sends a call at this interval in milliseconds, without waiting for answers. If absent, each answer triggers the next call. */
   readonly everyMs?: number;
+  /** Jobs with the same seed choose the same keys and methods. Default: a random one. */
+  readonly seed?: number;
+  /** Before the measured time of each turn. */
   readonly warmUpMs: number;
-  /** Length of the measured time; 0 only writes each key once. */
+  /** Length of the measured time of each turn; 0 only writes each key once. */
   readonly measureMs: number;
   /** The processes whose CPU time is taken over the measured time. */
   readonly pids: readonly number[];
@@ -55,6 +60,22 @@ export type Outcome = {
   readonly ownCpuMicros: number;
 };
 
-/** Jobs may run at the same time, so an order and its reply share a number. */
-export type Order = { readonly id: number; readonly job: Job };
-export type Reply = { readonly id: number } & ({ readonly outcome: Outcome } | { readonly error: string });
+/** Orders may run at the same time, so an order and its reply share a number. */
+export type Order = {
+  readonly id: number;
+  readonly jobs: readonly Job[];
+  /** The jobs take turns in this order, by their index. By default each has one turn. */
+  readonly turns?: readonly number[];
+};
+export type Reply = { readonly id: number } & ({ readonly outcomes: readonly Outcome[] } | { readonly error: string });
+
+/** The outcomes of an order's jobs. Throws if one has failed. */
+export function outcomesOf(reply: Reply): readonly Outcome[] {
+  if ("error" in reply) {
+    throw new Error(reply.error);
+  }
+  return reply.outcomes;
+}
+
+/** As `outcomesOf`, for an order of one job. */
+export const outcomeOf = (reply: Reply): Outcome => outcomesOf(reply)[0] as Outcome;

@@ -38,6 +38,7 @@ export class KeepAlives implements Load {
   }
 
   start(): void {
+    this.sending = true;
     for (const { stream, leases } of this.streams) {
       for (const lease of leases) {
         this.renew(stream, lease);

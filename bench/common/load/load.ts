@@ -4,6 +4,7 @@ export interface Load {
   readonly ready: Promise<unknown>;
   /** Requests that are not done. */
   readonly open: number;
+  /** May be called again after `finish`. */
   start(): void;
   /** Stops sending, and waits for the open requests. */
   finish(): Promise<void>;

@@ -17,10 +17,13 @@ export class Tally {
   lastGoodAt = performance.now();
   /** Rejects with the first failure. */
   readonly broken: Promise<never>;
+  private readonly name: string | undefined;
   private reject: (error: Error) => void = () => {};
   private latencies = new Float32Array(SAMPLES_FIRST);
 
-  constructor() {
+  /** `name` begins the text of each failure. */
+  constructor(name?: string) {
+    this.name = name;
     this.broken = new Promise((_, reject) => {
       this.reject = reject;
     });
@@ -53,7 +56,7 @@ export class Tally {
   }
 
   fail(reason: string): void {
-    this.reject(new Error(reason));
+    this.reject(new Error(this.name === undefined ? reason : `${this.name}: ${reason}`));
   }
 
   /** Waits for `done` as long as answers come; `open` counts those that are missing. */
@@ -67,9 +70,8 @@ export class Tally {
     await Promise.race([done, this.broken]).finally(() => clearInterval(timer));
   }
 
-  /** The latency that `part` of the first `count` stay below, for each of `parts`. */
-  quantiles(count: number, parts: readonly number[]): number[] {
-    const sorted = this.latencies.slice(0, count).sort();
-    return parts.map((part) => sorted[Math.min(count - 1, Math.floor(count * part))] ?? 0);
+  /** A copy of the first `count` latencies since `begin`. */
+  firstLatencies(count: number): Float32Array {
+    return this.latencies.slice(0, count);
   }
 }

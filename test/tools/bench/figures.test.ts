@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { drawChart } from "../../../bench/common/chart.ts";
 import { bothWays, pairRatios, spread, turns } from "../../../bench/common/statistics.ts";
+import { FULL } from "../../../bench/throughput/measure.ts";
 import { headline, publishedTable } from "../../../bench/throughput/published.ts";
 import { pairsOf, passage, type Run, ratiosOf, table, verdict } from "../../../bench/throughput/report.ts";
 import { API_SERVER, pickRows, ROWS, type Row } from "../../../bench/throughput/rows.ts";
@@ -75,7 +76,7 @@ test("the table has medians of both systems and the median of the ratios", () =>
       { name: "synod", version: "1" },
       { name: "etcd", version: "2" },
     ],
-    pace: { rounds: 3, clusterWarmUpMs: 0, firstWarmUpMs: 0, warmUpMs: 0, measureMs: 0, productionMs: 0, ageMs: 0, idleMs: 0, faultMs: 0 },
+    pace: FULL,
     results: [{ row: rowNamed("put 1x1"), figures: [side([100, 200, 400]), side([100, 50, 200])] }],
     remarks: [],
   };
@@ -99,7 +100,7 @@ function runOfThree(): Run {
       { name: "Synod", version: "abc", node: { version: "24" } },
       { name: "etcd", version: "3.5" },
     ],
-    pace: { rounds: 1, clusterWarmUpMs: 0, firstWarmUpMs: 0, warmUpMs: 0, measureMs: 0, productionMs: 0, ageMs: 0, idleMs: 0, faultMs: 0 },
+    pace: FULL,
     results: ROWS.map((row) => ({ row, figures: [side(2), side(3), side(1)] })),
     remarks: [],
   };
