@@ -1,5 +1,5 @@
 /**
- * Carries out a rolling upgrade (PROTOCOL §4.10) from this build to one that knows the next level. Like a real old build, this one starts
+ * Carries out a rolling upgrade (PROTOCOL §4.10) from a build of level 13 to one that knows the next level. Like a real old build, it starts
  * on no pinned directory, and reads nothing of the new level.
  */
 import type { Address } from "../../src/paxos/terms/ids.ts";
@@ -78,7 +78,7 @@ export class RollingUpgrade {
     if (life > 1 && isOld === runsNewBuild(machine)) {
       this.cluster().tally.add(isOld ? "build rolled back" : "build upgraded");
     }
-    machine.standIn = isOld ? undefined : { levelMax: NEXT_LEVEL };
+    machine.standIn = { levelMax: isOld ? THIS_LEVEL : NEXT_LEVEL };
     const refused = new Set<Address>();
     machine.delayOf = (from, message) => (isOld && !this.reads(machine, message, from, refused) ? "lost" : 0);
   }

@@ -109,9 +109,9 @@ export type Slowness = {
 export const OLDEST_LEVEL = 9;
 /** The levels that only old slots of a log have. */
 export const OLD_LEVELS: readonly number[] = [OLDEST_LEVEL, 10, 11, 12];
-/** The level at which this build serves. */
+/** The lowest level at which this build serves. Old logs rise to it, and upgrades begin there. New clusters have the newest. */
 export const THIS_LEVEL = 13;
-/** A level that only tests know. It differs in its number and its format. */
+/** A level that only tests know. It differs from the newest in its number and its format. */
 export const NEXT_LEVEL = TEST_LEVEL;
 
 /** A rolling upgrade. The healing upgrades every server. */

@@ -14,7 +14,7 @@ test("recover: founders that never got Genesis join the new lineage, and do not 
   ok(schedule.hasServed);
 });
 
-const STOPPING = "cluster n1 n2 n3 remove-after=600000 level=13";
+const STOPPING = "cluster n1 n2 n3 remove-after=600000 level=14";
 
 test("depart: a server that is named again restarts, and catches up as an observer", () => {
   const schedule = new Schedule();

@@ -9,12 +9,12 @@ export const LEVEL_MIN = 9;
 /** The lowest level at which a cluster takes writes. A cluster below it rises by itself. */
 export const LEVEL_SERVING = 13;
 /** The newest level of this build. */
-export const LEVEL_MAX = 13;
+export const LEVEL_MAX = 14;
 /** The target of the upgrades in tests, which differs from LEVEL_MAX only in its number. No release will ever have it. */
 export const TEST_LEVEL = 99;
 
 /** The first release of each level, from LEVEL_MIN on. */
-const RELEASES: readonly string[] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"];
+const RELEASES: readonly string[] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.10.0"];
 
 /** Whether this build can read the bytes of `level`. */
 export function isKnownLevel(level: number): boolean {

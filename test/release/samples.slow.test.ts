@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Admin } from "../../src/api/gen/admin_pb.ts";
-import { LEVEL_MAX } from "../../src/base/levels.ts";
+import { LEVEL_MAX, LEVEL_SERVING, levelOfFormat } from "../../src/base/levels.ts";
 import { temporaryFolder } from "../../src/base/testing/temporary-folder.ts";
 import { Caller } from "../../src/client/calls/caller.ts";
 import { KV } from "../../src/client/wire/etcd.ts";
@@ -45,7 +45,7 @@ async function withServer<T>(options: ServerOptions, body: (caller: Caller) => P
 }
 
 /** The directory knows its server by the address of that day, which is now only advertised. `format` asks for the session too. */
-async function checkDirectory(dataDir: string, written: Written, format?: number): Promise<void> {
+async function checkDirectory(dataDir: string, written: Written, level = LEVEL_MAX, format?: number): Promise<void> {
   const options = { dataDir, myPaxos: written.address, paxosListen: [`127.0.0.1:${port}`] };
   const guard = existsSync(join(dataDir, "member/synod-format")) ? "member/snap" : "member";
   const before = await withServer(options, async (caller) => {
@@ -57,7 +57,7 @@ async function checkDirectory(dataDir: string, written: Written, format?: number
       await checkUsers(caller.endpoint);
     }
     await caller.write(KV.put, { key: bytesOf("~new"), value: bytesOf("today") });
-    assert.equal((await caller.read(methodOf(Admin.method.status), {})).level, LEVEL_MAX);
+    assert.equal((await caller.read(methodOf(Admin.method.status), {})).level, level);
     return await pairsAt(caller);
   });
   assert.equal(before.at(-1)?.value, "today");
@@ -96,9 +96,10 @@ for (const commit of sampledCommits()) {
     const held = (...names: readonly string[]): readonly string[] => names.filter((name) => existsSync(at(name)));
     const { format, alone, cluster } = unpack(commit, folder);
     const beforeBurst = { ...alone, burst: [] };
+    const level = Math.max(LEVEL_SERVING, levelOfFormat(format)); // only a restore founds a new cluster
     formats.add(format);
-    await t.test("a directory that was stopped", () => checkDirectory(at("stopped"), beforeBurst, format));
-    await t.test("a directory that was killed amid writes", () => checkDirectory(at("killed"), alone, format));
+    await t.test("a directory that was stopped", () => checkDirectory(at("stopped"), beforeBurst, level, format));
+    await t.test("a directory that was killed amid writes", () => checkDirectory(at("killed"), alone, level, format));
     for (const name of ["backup", ...held("snapshot")]) {
       await t.test(`restored from the ${name}`, async () => {
         await command("restore", at(name), "--to", at(`from-${name}`), "--address", alone.address);
@@ -121,7 +122,7 @@ for (const commit of sampledCommits()) {
           cluster.address,
           "--yes",
         );
-        await checkDirectory(at("recovered"), withoutHistory(cluster));
+        await checkDirectory(at("recovered"), withoutHistory(cluster), level);
       });
     }
   });
@@ -142,7 +143,7 @@ test("what 0.2.0 wrote with a wrong state hash is rescued", async (t) => {
     const { status, stdout, stderr } = await synod(["recover", "--from", at("stopped"), "--to", at("new"), "--address", address, "--yes"]);
     assert.equal(status, 0, stderr);
     assert.match(stdout, /state hash cannot be checked/);
-    await checkDirectory(at("new"), written);
+    await checkDirectory(at("new"), written, LEVEL_SERVING);
   });
   await t.test("the backup is not called whole, and both restores take it", async () => {
     const { status, stdout, stderr } = await synod(["backup", "--verify", at("backup")]);

@@ -10,7 +10,7 @@ import { TestClock } from "../../../sim/testing/test-clock.ts";
 import { TestDisk } from "../../../sim/testing/test-disk.ts";
 import { crc32c } from "../../base/crc32c.ts";
 import { hashBytes } from "../../base/hash64.ts";
-import { LEVEL_SERVING, TEST_LEVEL } from "../../base/levels.ts";
+import { formatOf, LEVEL_SERVING, TEST_LEVEL } from "../../base/levels.ts";
 import { SLOW } from "../../base/testing/run-settings.ts";
 import { utf8Encode } from "../../base/utf8.ts";
 import { atLevel, levelOf } from "../../paxos/terms/configuration.ts";
@@ -174,7 +174,7 @@ test("a restore makes a directory of the serving level and its format, whatever 
     await writeBackup(disk.fileSystem(), FILE, streamOf(partsOf(store(keys), atLevel(CONFIGURATION, level))));
     await restore(REQUEST, tools(disk));
     const file = await disk.fileSystem().open("/new/synod-format", { mode: "read", durable: false });
-    assert.equal(Buffer.from(await file.read(0, 100)).toString(), `synod data directory\nformat ${FORMAT_VERSION}\n`);
+    assert.equal(Buffer.from(await file.read(0, 100)).toString(), `synod data directory\nformat ${formatOf(LEVEL_SERVING)}\n`);
     const { durable, state } = await openRestored(disk);
     assert.deepEqual([levelOf(durable.trimmedConfiguration ?? assert.fail()), state.stats().keys], [LEVEL_SERVING, keys]);
   }

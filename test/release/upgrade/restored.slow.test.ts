@@ -1,8 +1,8 @@
-/** Members that different releases have restored from one file found one cluster on this checkout, at the newest level. */
+/** Members that different releases have restored from one file found one cluster at the newest level that both know. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { LEVEL_MAX } from "../../../src/base/levels.ts";
+import { LEVEL_SERVING } from "../../../src/base/levels.ts";
 import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
 import { Caller } from "../../../src/client/calls/caller.ts";
 import { withCluster } from "../../support/cluster.ts";
@@ -41,7 +41,7 @@ for (const [sample, file, bump, skip] of [
       await cluster.statusOf(0);
       cluster.start(1, 2);
       await cluster.awaitCoordinator();
-      assert.equal((await cluster.awaitEqual()).level, LEVEL_MAX);
+      assert.equal((await cluster.awaitEqual()).level, LEVEL_SERVING);
       const revisionFirst = bump > 0 ? Number.POSITIVE_INFINITY : alone.revisionFirst;
       await checkContents(cluster.own(new Caller(cluster.endpoints, { timeoutMs: 60_000 })), { ...alone, burst: [], revisionFirst });
       await succeeds(run(cluster, "fence"));

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { formatOf, LEVEL_MAX } from "../../../src/base/levels.ts";
 import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
 import { LEASE_TIMING } from "../../../src/core/kv/leases/beats.ts";
 import type { Cluster } from "../../support/cluster.ts";
@@ -82,7 +83,8 @@ async function upgradeFrom(release: Release, { cluster, start }: Mixed, t: TestC
     assert.ok(statSync(join(cluster.server(0).dataDir, "member")).isFile(), "the release starts beside the file that keeps etcd out");
     await restart(1, "new");
     await restart(2, "new");
-    assert.match(await succeeds(run(cluster, "upgrade", "finish")), new RegExp(`^the cluster is at level ${release.level} already`));
+    const advice = new RegExp(`to reach level ${LEVEL_MAX}, run \\S*synod upgrade finish`);
+    await until("the advice to finish", async () => advice.test((await run(cluster, "status")).stdout) || null);
     assert.deepEqual(new Set(formatsOf(cluster)), new Set([release.format]));
     await restart(2, "old"); // its snapshot comes from the checkout
     await restart(1, "old");
@@ -97,10 +99,37 @@ async function upgradeFrom(release: Release, { cluster, start }: Mixed, t: TestC
   });
 }
 
+/** `upgrade finish` needs every server upgraded, and then keeps the release out. */
+async function finishFrom(release: Release, { cluster, start }: Mixed, t: TestContext): Promise<void> {
+  await underLoad(t, cluster, async (writes) => {
+    for (const index of [0, 1, 2]) {
+      assert.notEqual((await run(cluster, "upgrade", "finish")).status, 0, `server ${index} still runs the release`);
+      await cluster.server(index).stop();
+      start(index, "new");
+      await cluster.awaitCoordinator();
+      await writes();
+    }
+    assert.deepEqual(new Set(formatsOf(cluster)), new Set([release.format]));
+    await until("the upgrade to be finished", async () => (await run(cluster, "upgrade", "finish")).status === 0 || null);
+    await writes();
+    assert.deepEqual(new Set(formatsOf(cluster)), new Set([formatOf(LEVEL_MAX)]));
+    await cluster.server(2).stop();
+    start(2, "old");
+    await until("the release to refuse the directory", () => cluster.server(2).log.includes(`in format ${formatOf(LEVEL_MAX)}`) || null);
+    await cluster.server(2).stop();
+    start(2, "new");
+    await cluster.awaitStatus(2, "the newest level", ({ level }) => level === LEVEL_MAX);
+    await writes();
+  });
+}
+
 for (const commit of RELEASES.slice(RELEASES.indexOf("c147493d"))) {
   const release = await releaseOf(commit);
   const skip = (commit !== LAST_RELEASE && ONLY_IN_FULL) || release.skip;
   test(`from ${release.name}: one server at a time, and back`, { skip }, (t) =>
     withRelease(release, { size: 3, settings: SETTINGS }, (mixed) => upgradeFrom(release, mixed, t)),
+  );
+  test(`from ${release.name}: one server at a time, and finished`, { skip }, (t) =>
+    withRelease(release, { size: 3 }, (mixed) => finishFrom(release, mixed, t)),
   );
 }

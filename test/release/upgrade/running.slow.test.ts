@@ -9,9 +9,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { splitAddress } from "../../../src/base/address.ts";
-import { LEVEL_MAX } from "../../../src/base/levels.ts";
+import { formatOf, LEVEL_SERVING } from "../../../src/base/levels.ts";
 import { ONLY_IN_FULL } from "../../../src/base/testing/run-settings.ts";
-import { FORMAT_VERSION } from "../../../src/core/storage/limits.ts";
 import type { Cluster } from "../../support/cluster.ts";
 import { Relay } from "../../support/relay.ts";
 import { RELEASES } from "../../support/release.ts";
@@ -111,7 +110,7 @@ async function outrun(cluster: Cluster): Promise<void> {
 
 /** Waits until server `index` takes writes at the newest level, and checks that it got there by a snapshot. */
 async function awaitCaughtUp(cluster: Cluster, index: number): Promise<void> {
-  await cluster.awaitStatus(index, "the newest level", ({ level }) => level === LEVEL_MAX);
+  await cluster.awaitStatus(index, "level 13", ({ level }) => level === LEVEL_SERVING);
   await cluster.clientOf(index).put("caught up", "yes");
   assert.match(cluster.server(index).log, /"code":"snapshot-loaded"/);
 }
@@ -168,7 +167,7 @@ test("a new server whose directory has missed the rise starts beside 0.8.0, and 
       await stopAll(cluster);
       start(0, build);
       start(1, build);
-      await cluster.awaitStatus(0, "the newest level", ({ level }) => level === LEVEL_MAX);
+      await cluster.awaitStatus(0, "level 13", ({ level }) => level === LEVEL_SERVING);
       await outrun(cluster);
     }
     start(2, "new");
@@ -199,7 +198,7 @@ test("servers of 0.8.0 that start after a new one follow the rise, once that one
       start(0, "old");
       await handOver(cluster, 2);
       await writes();
-      assert.equal(await levelOf(cluster), LEVEL_MAX);
+      assert.equal(await levelOf(cluster), LEVEL_SERVING);
       start(1, "old");
       await awaitCaughtUp(cluster, 1);
     }),
@@ -225,7 +224,7 @@ for (let round = 0; round < Number(UPGRADE_KILLS); round++) {
         }
         // Later rounds strike later: while the members pin, while the entry is decided, while it is settled.
         const deadline = AbortSignal.timeout(RISE_MS_MAX);
-        while (!formatsOf(cluster).includes(FORMAT_VERSION)) {
+        while (!formatsOf(cluster).includes(formatOf(LEVEL_SERVING))) {
           await delay(0, undefined, { signal: deadline });
         }
         await delay(Math.floor(round / 2) * 2);
@@ -234,7 +233,7 @@ for (let round = 0; round < Number(UPGRADE_KILLS); round++) {
         await writes();
         victim.start();
         for (const { index } of cluster.servers) {
-          await cluster.awaitStatus(index, "the newest level", ({ level }) => level === LEVEL_MAX);
+          await cluster.awaitStatus(index, "level 13", ({ level }) => level === LEVEL_SERVING);
         }
         await writes();
       }),

@@ -6,10 +6,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Admin } from "../../../src/api/gen/admin_pb.ts";
 import { KeyValueStore } from "../../../src/api/gen/keyvaluestore_pb.ts";
-import { LEVEL_MAX } from "../../../src/base/levels.ts";
+import { formatOf, LEVEL_SERVING } from "../../../src/base/levels.ts";
 import { Caller } from "../../../src/client/calls/caller.ts";
 import { methodOf } from "../../../src/connect/admin-client.ts";
-import { FORMAT_VERSION } from "../../../src/core/storage/limits.ts";
 import type { Cluster } from "../../support/cluster.ts";
 import { RELEASES } from "../../support/release.ts";
 import { useDefaultTimeouts } from "../../support/timeouts.ts";
@@ -48,7 +47,7 @@ for (const release of [...BELOW, RESTORED_RELEASE]) {
     withRelease(release, { size: 3, settings: { snapshot_every_slots: SNAPSHOT_SLOTS } }, async ({ cluster, start }) => {
       const written = await writeAndStop(cluster);
       const check = async (index: number): Promise<void> => {
-        await cluster.awaitStatus(index, "the newest level", ({ level }) => level === LEVEL_MAX);
+        await cluster.awaitStatus(index, "level 13", ({ level }) => level === LEVEL_SERVING);
         await checkContents(callerOf(cluster, index), written);
       };
       start(0, "new");
@@ -66,7 +65,7 @@ for (const release of [...BELOW, RESTORED_RELEASE]) {
         await checkUsers(cluster.server(2).clientAddress);
       }
       await succeeds(run(cluster, "fence"));
-      assert.deepEqual(new Set(formatsOf(cluster)), new Set([FORMAT_VERSION]));
+      assert.deepEqual(new Set(formatsOf(cluster)), new Set([formatOf(LEVEL_SERVING)]));
     }),
   );
 }
@@ -80,7 +79,7 @@ test("a compaction of 0.3.0 is replayed by its own rule, and can be repeated to 
     const sizeAfterRestart = async (): Promise<number> => {
       await cluster.server(0).kill();
       start(0, "new");
-      await cluster.awaitStatus(0, "the newest level", ({ level }) => level === LEVEL_MAX);
+      await cluster.awaitStatus(0, "level 13", ({ level }) => level === LEVEL_SERVING);
       await cluster.client().get("password");
       const status = await fetch(`http://${cluster.endpoints[0]}/v3/maintenance/status`, { method: "POST", body: "{}" });
       return Number(/"dbSize":"(\d+)"/.exec(await status.text())?.[1]);

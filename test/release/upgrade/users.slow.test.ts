@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { LEVEL_MAX } from "../../../src/base/levels.ts";
+import { LEVEL_SERVING } from "../../../src/base/levels.ts";
 import { withCluster } from "../../support/cluster.ts";
 import { freePorts, SECRET, startSynod, synod } from "../../support/processes.ts";
 import { buildOf, RELEASES } from "../../support/release.ts";
@@ -126,7 +126,7 @@ for (const [commit, oldServers] of [
       cluster.start(...oldServers);
       await cluster.awaitCoordinator();
       await demandTokens();
-      assert.equal((await cluster.awaitEqual()).level, LEVEL_MAX);
+      assert.equal((await cluster.awaitEqual()).level, LEVEL_SERVING);
     });
   });
 }
