@@ -1,6 +1,7 @@
 /** Backup of synod.Admin: a finished file, in parts. It must include every write that was acknowledged before the call. */
 
-import { sha256 } from "../../base/native.ts";
+import { FIELD_BYTES_MAX, FieldWriter } from "../../base/field-writer.ts";
+import { sha256, uncleared } from "../../base/native.ts";
 import { LONG_SLICE_UNITS } from "../../base/slices.ts";
 import { MICROS_A_MILLI } from "../../base/time.ts";
 import type { Server } from "../../core/server/server.ts";
@@ -49,7 +50,8 @@ function* fileOf(backup: BackupSource): Messages {
   const checksum = sha256();
   const partOf = (value: Uint8Array): Uint8Array => {
     checksum.update(value);
-    return encode(BackupPartSchema, { part: { case: "file", value } });
+    // The codec would copy it twice, each time into new memory.
+    return new FieldWriter().begin(uncleared(FIELD_BYTES_MAX + value.length)).slice(BackupPartSchema.field.file.number, value).written();
   };
   yield partOf(backup.fileHead());
   while (!backup.done) {

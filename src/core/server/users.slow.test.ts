@@ -166,7 +166,7 @@ test("a backup holds the first hash of root's password only while that is the pa
     const backup = new Backup(store, replicaState);
     const parts: Uint8Array[] = [];
     while (!backup.done) {
-      parts.push(backup.next(1e9) ?? new Uint8Array());
+      parts.push(backup.next(1e9)?.slice() ?? new Uint8Array());
     }
     const file = Buffer.concat([...parts, backup.fileEnd()]);
     return ["first", "second"].map((hash) => file.includes(hash));

@@ -30,9 +30,9 @@ export class Backup {
     return this.view === undefined;
   }
 
-  /** Works for about `units` microseconds; the next chunk when one is full, else undefined. */
+  /** Works for about `units` microseconds; the next chunk when one is full, else undefined. The next call overwrites it. */
   next(units: number): Uint8Array | undefined {
-    const chunk = this.view?.next(units)?.slice();
+    const chunk = this.view?.next(units);
     if (this.view?.done === true) {
       this.view = undefined;
     }
