@@ -2,8 +2,10 @@
  * Runs the production recovery tool on copies of the remaining directories. The power may fail, and the tool then runs again. It is a
  * violation if the tool hangs or changes its input.
  */
+
 import { present } from "../../src/base/assert.ts";
 import { nextChance, nextInt, nextU32, type Prng, splitPrng } from "../../src/base/prng.ts";
+import { NOTE_BYTES } from "../../src/core/kv/versions/left-values.ts";
 import { prepareRecovery, type Recovery, RecoveryRefused } from "../../src/core/offline/forced-recovery.ts";
 import type { Merged } from "../../src/core/offline/merge.ts";
 import { recoveryReport } from "../../src/core/offline/recovery-report.ts";
@@ -136,7 +138,7 @@ class Tool {
   async restore(task: RestoreTask, file: string, directory: string): Promise<void> {
     const { host, files } = this.run;
     const tools = { fileSystem: files, clock: this.clock.portOf(host), random: this.random, segmentBytes: task.segmentBytes };
-    await this.finish(restore({ ...task, file, directory }, tools));
+    await this.finish(restore({ ...task, file, directory }, { ...tools, keptBytesMax: NOTE_BYTES }));
   }
 
   /** False if the power went meanwhile. */

@@ -43,6 +43,8 @@ export class LeafEntry implements Entry, Span {
   readonly end: number;
   readonly valueEnd: number;
   isBucket = false;
+  /** Where `bytes` begin in the file. Undefined in a bucket that is so small that it lies inside another page. */
+  position: number | undefined = undefined;
 
   constructor(bytes: Uint8Array, from: number, end: number, valueEnd: number) {
     this.bytes = bytes;
@@ -159,7 +161,7 @@ export class BoltReader {
       this.claim(page + further);
     }
     this.bytesRead += pages * pageBytes;
-    return nodeOf(pages === 1 ? first : await read(page * pageBytes, pages * pageBytes), `page ${page}`);
+    return nodeOf(pages === 1 ? first : await read(page * pageBytes, pages * pageBytes), `page ${page}`, page * pageBytes);
   }
 
   private claim(page: number): void {
@@ -234,7 +236,7 @@ function metaOf(bytes: Uint8Array): Meta | undefined {
 }
 
 /** `place` names the bytes in an error. */
-function nodeOf(bytes: Uint8Array, place: string): Node {
+function nodeOf(bytes: Uint8Array, place: string, position?: number): Node {
   const reader = new ByteReader(bytes);
   reader.take(8);
   const word = reader.u32();
@@ -261,6 +263,7 @@ function nodeOf(bytes: Uint8Array, place: string): Node {
     if (kind === PAGE_KIND.leaf) {
       const entry = new LeafEntry(reader.input, keyFrom, valueFrom, valueEnd);
       entry.isBucket = flags === BUCKET_FLAG;
+      entry.position = position;
       entries.push(entry);
     } else {
       children.push(reader.u64());

@@ -3,6 +3,7 @@
  * that read the same file get the same state hash. Throws MalformedBytes or EtcdFileRefused.
  */
 import { byteString, MalformedBytes } from "../../base/bytes.ts";
+import { crc32 } from "../../base/crc32.ts";
 import { formatBytes } from "../../base/quantities.ts";
 import { listingProblem } from "../kv/auth/listing.ts";
 import type { UserListing } from "../kv/auth/model.ts";
@@ -11,6 +12,7 @@ import { KEY_BYTES_MAX, LEASES_MAX, VALUE_BYTES_MAX } from "../kv/limits.ts";
 import { EMPTY_REVISION, type Pair } from "../kv/model.ts";
 import type { HistoryLoad } from "../kv/snapshot/history-load.ts";
 import { Store } from "../kv/store.ts";
+import type { ValuePlace } from "../kv/versions/left-values.ts";
 import type { Entry } from "./bolt-format.ts";
 import type { BoltReader, LeafEntry } from "./bolt-reader.ts";
 import { Census } from "./census.ts";
@@ -39,6 +41,8 @@ const KNOWN_STORAGE_VERSION = /^(3\.[0-7]\.\d+)?$/;
 export type ImportOptions = {
   /** The most memory that the store may take. */
   readonly memoryBytesMax: number;
+  /** Longer values are left in the file (`left-values.ts`). */
+  readonly keptBytesMax?: number | undefined;
   /** Called after some leaves of the history. */
   readonly onLeaf: () => void;
 };
@@ -52,6 +56,8 @@ export type Marks = {
 /** `missingRevision`: the first revision after the last compaction that has lost writes. etcd leaves no such gap. */
 export type Findings = {
   readonly liveBytes: number;
+  /** With the history. */
+  readonly storeBytes: number;
   readonly warnings: readonly string[];
   readonly missingRevision: number | undefined;
 };
@@ -69,15 +75,16 @@ export async function importStore(bolt: BoltReader, options: ImportOptions): Pro
   const { users, warnings, missingRevision, marks, ...revisions } = await readDatabase(bolt, load, options);
   const { store, orphans } = load.finish(revisions);
   store.loadUsers(users);
-  return { store, liveBytes: store.liveBytes, warnings: [...orphanWarnings(orphans), ...warnings], missingRevision, ...marks };
+  const { liveBytes, dataBytes: storeBytes } = store.stats();
+  return { store, liveBytes, storeBytes, warnings: [...orphanWarnings(orphans), ...warnings], missingRevision, ...marks };
 }
 
 /** Checks all that `importStore` does, and builds no store. */
 export async function surveyStore(bolt: BoltReader, options: ImportOptions): Promise<Surveyed> {
   const census = new Census();
   const { revision, warnings, missingRevision } = await readDatabase(bolt, census, options);
-  const { keys, liveBytes, orphans } = census;
-  return { revision, keys, liveBytes, warnings: [...orphanWarnings(orphans), ...warnings], missingRevision };
+  const { keys, liveBytes, memoryBytes: storeBytes, orphans } = census;
+  return { revision, keys, liveBytes, storeBytes, warnings: [...orphanWarnings(orphans), ...warnings], missingRevision };
 }
 
 function orphanWarnings(orphans: number): readonly string[] {
@@ -156,7 +163,7 @@ async function loadLeases(bolt: BoltReader, load: Load, isFenced: boolean): Prom
 async function loadHistory(
   bolt: BoltReader,
   load: Load,
-  { mark, memoryBytesMax, onLeaf }: ImportOptions & { readonly mark: number },
+  { mark, memoryBytesMax, keptBytesMax = Number.POSITIVE_INFINITY, onLeaf }: ImportOptions & { readonly mark: number },
 ): Promise<{ readonly lastRevision: number; readonly lastWrite: number; readonly missingRevision: number | undefined }> {
   let last = { revision: 0, position: 0 };
   let lastWrite = 0;
@@ -173,7 +180,7 @@ async function loadHistory(
     }
     if (pair.key.length > 0) {
       missingRevision ??= follows || stamp.revision <= mark ? undefined : Math.min(stamp.revision, next);
-      load.addVersion(pair);
+      load.addVersion(pair, pair.value.length > keptBytesMax ? placeOf(pair.value, entry) : undefined);
       lastWrite = stamp.revision;
     }
     last = stamp;
@@ -187,6 +194,11 @@ async function loadHistory(
     onLeaf();
   }
   return { lastRevision: last.revision, lastWrite, missingRevision };
+}
+
+/** `value` is a view of the entry's bytes. */
+function placeOf(value: Uint8Array, { bytes, position }: LeafEntry): ValuePlace | undefined {
+  return position === undefined ? undefined : { position: position + value.byteOffset - bytes.byteOffset, crc: crc32(value) };
 }
 
 function checkRevision(revision: number): number {

@@ -23,6 +23,7 @@ import type {
 } from "./model.ts";
 import type { ReplySink } from "./operations/reply.ts";
 import type { ClientSessions } from "./sessions/session-table.ts";
+import type { Gap } from "./versions/left-values.ts";
 import type { Positions } from "./versions/positions.ts";
 
 /** A range read that runs in slices, all at one revision. It fails if that revision is compacted meanwhile. */
@@ -88,6 +89,8 @@ export interface ReadView {
   readonly stateHash: Hash64;
   /** Works for about `units` microseconds. Returns a chunk of at most SNAPSHOT_CHUNK_BYTES if one is full; the next call overwrites it. */
   next(units: number): Uint8Array | undefined;
+  /** The rooms of the values that the store has left in a file. After each `next`, they must be filled before anything else is done. */
+  takeGaps(): readonly Gap[];
   /** The last chunk was handed out. */
   readonly done: boolean;
   close(): void;
@@ -119,6 +122,8 @@ export interface Restore {
   step(units: number): boolean;
   /** The memory of what is loaded so far. */
   readonly memoryBytes: number;
+  /** The leases come on top of that. These are their bytes as the quota counts them. */
+  readonly leaseBytes: number;
   /** As `KvStore.fitTo`. */
   fitTo(memoryBytes: number): void;
   /** After the last chunk: verifies counts and state hash and hands out the store. */

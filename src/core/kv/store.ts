@@ -78,9 +78,8 @@ import { type KeptReply, REPLY_STATE, type Session } from "./sessions/session.ts
 import { type ClientSessions, SESSION_LIMITS, type SessionLimits, SessionTable } from "./sessions/session-table.ts";
 import { openHistoryImage } from "./snapshot/history-image.ts";
 import { HistoryLoad } from "./snapshot/history-load.ts";
-import { type RestoredState, SnapshotRestore } from "./snapshot/snapshot-restore.ts";
+import { type LoadOptions, type RestoredState, SnapshotRestore } from "./snapshot/snapshot-restore.ts";
 import { SnapshotView } from "./snapshot/snapshot-view.ts";
-import type { Mend } from "./torn-sessions.ts";
 import { HistoryWalk } from "./versions/history.ts";
 import { IndexWalk, versionsOf } from "./versions/key-walk.ts";
 import { Mvcc } from "./versions/mvcc.ts";
@@ -152,9 +151,9 @@ export class Store implements KvStore {
     return new SnapshotRestore(limits, (state) => new Store(state));
   }
 
-  /** The same from a snapshot that may have torn sessions. If it has, its state hash is not checked. */
-  static rescue(mend: Mend): Restore {
-    return new SnapshotRestore(SESSION_LIMITS, (state) => new Store(state), mend);
+  /** The same for a command, which may mend torn sessions, and leave values in the file. */
+  static rescue(options: LoadOptions): Restore {
+    return new SnapshotRestore(SESSION_LIMITS, (state) => new Store(state), options);
   }
 
   /** A store from the history of another system. */

@@ -55,21 +55,21 @@ const spliced = sound.map((chunk, i) => (i === 1 || i === 2 ? (later[i] as Uint8
 test("a torn session is refused, unless it is rewound; the log then has each write once", () => {
   assert.throws(() => load(Store.restore(), spliced), SnapshotTorn);
   const torn = new TornSessions(BEFORE);
-  const store = apply(load(Store.rescue(torn.mend), spliced), AFTER, torn);
+  const store = apply(load(Store.rescue({ mend: torn.mend }), spliced), AFTER, torn);
   assert.equal(torn.count, 1);
   assert.equal(store.stateHash(), original.stateHash());
 });
 
 test("a replay that would repeat a write is refused", () => {
   const torn = new TornSessions();
-  assert.throws(() => apply(load(Store.rescue(torn.mend), spliced), AFTER, torn), /had revision 5, but would now get 6/);
+  assert.throws(() => apply(load(Store.rescue({ mend: torn.mend }), spliced), AFTER, torn), /had revision 5, but would now get 6/);
 });
 
 test("a wrong state hash without a torn session is not rescued", () => {
   for (const at of [1, sound.length - 3]) {
     const damaged = sound.map((chunk, i) => (i === at ? chunk.map((byte, j) => (j === 1000 ? ~byte : byte)) : chunk));
     assert.throws(
-      () => load(Store.rescue(new TornSessions().mend), damaged),
+      () => load(Store.rescue({ mend: new TornSessions().mend }), damaged),
       (error) => error instanceof SnapshotFailure && /state hash \w+, its header says/.test(error.message),
     );
   }

@@ -288,8 +288,8 @@ test("a restore keeps users, hashes and the switch, and ends all tokens, also fr
 test("a saved backup is verified only by loading it; one that does not load loses its name", async () => {
   const save = async (parts: readonly BackupPart[], memoryBytesFree: number) => {
     const { fileSystem } = tools(newDisk());
-    const saved = await writeBackup(fileSystem, FILE, streamOf(parts));
-    const outcome = await checkSaved(fileSystem, FILE, saved, { memoryBytesFree }).then(
+    await writeBackup(fileSystem, FILE, streamOf(parts));
+    const outcome = await checkSaved(fileSystem, FILE, { memoryBytesFree }).then(
       ({ depth, warnings }) => [depth, ...warnings].join(": "),
       String,
     );

@@ -9,12 +9,15 @@ import type { Marks } from "../etcd-file/import.ts";
 import { EtcdFileRefused } from "../etcd-file/records.ts";
 import type { KvStore } from "../kv/kv-store.ts";
 import { SnapshotFailure } from "../kv/snapshot/snapshot-format.ts";
+import { Store } from "../kv/store.ts";
 import { TornSessions } from "../kv/torn-sessions.ts";
 import type { File, FileSystem } from "../ports/file.ts";
-import { chunksOf, isMarked, readContent } from "../storage/snapshots/snapshot-file.ts";
+import type { SnapshotStore } from "../ports/snapshot-store.ts";
+import { loadStore } from "../server/lifecycle/load-store.ts";
+import { type ChunkPlace, isMarked, readContent, readPlace, type SnapshotContent } from "../storage/snapshots/snapshot-file.ts";
 import { failureOf, isForbidden, StorageFailure } from "../storage/storage-failure.ts";
 import { type OpenOptions, openEtcdSnapshot } from "./etcd-snapshot.ts";
-import { stateOf, TORN } from "./state.ts";
+import { TORN } from "./state.ts";
 
 export type OpenedBackup = Marks & {
   readonly kind: "synod" | "etcd";
@@ -23,11 +26,20 @@ export type OpenedBackup = Marks & {
   readonly hash: Hash64;
   /** Null for a file of etcd's. */
   readonly meta: SnapshotMeta | null;
+  readonly chunks: readonly ChunkPlace[] | null;
   /** The size of the file. */
   readonly bytes: number;
   /** False if it loads, but has no checksum or state hash that confirms its content. A warning says why. */
   readonly isVerified: boolean;
   readonly warnings: readonly string[];
+};
+
+/** For `keptBytesMax`. A shorter value costs more to fetch again than to keep. */
+export const SHORT_VALUE_BYTES = 256;
+
+export type BackupOptions = OpenOptions & {
+  /** Is told the memory that a backup of Synod has taken so far, and may throw. */
+  readonly checkMemory?: (bytes: number) => void;
 };
 
 const REMEDY_BACKUP = "Use another backup; a damaged one cannot be restored.";
@@ -41,19 +53,21 @@ const NO_FILE: Readonly<Record<string, string>> = {
   EISDIR: "this is a directory, not a backup",
 };
 
-/** Verifies a backup of either store by loading its state into memory. Rejects with a StorageFailure. */
-export async function openBackup(fileSystem: FileSystem, path: string, options: OpenOptions = {}): Promise<OpenedBackup> {
+/** Verifies a backup of either store by loading its state. Rejects with a StorageFailure. */
+export async function openBackup(fileSystem: FileSystem, path: string, options: BackupOptions = {}): Promise<OpenedBackup> {
   return await aboutBackup(path, async () => {
     await using file = await fileSystem.open(path, { mode: "read", durable: false, mayBlock: true });
     const bytes = await file.size();
     if (await isBolt((position, length) => file.read(position, length))) {
       const { store, isBumped, isVerified, warnings } = await openEtcdSnapshot(file, options);
-      return { kind: "etcd", store, hash: store.stateHash(), meta: null, bytes, isBumped, isVerified, warnings };
+      return { kind: "etcd", store, hash: store.stateHash(), meta: null, chunks: null, bytes, isBumped, isVerified, warnings };
     }
-    const meta = await readMeta(file, path);
+    const content = await readFooter(file, path);
+    const { meta, chunks } = content;
     const torn = new TornSessions();
-    const onRead = (read: number): void => options.onProgress?.(read, meta.bytes);
-    const store = await stateOf({ chunks: (_, roomFor) => counted(chunksOf(fileSystem, path, roomFor), onRead) }, meta, torn);
+    const restore = Store.rescue({ mend: torn.mend, keptBytesMax: options.keptBytesMax });
+    const checkRoom = (): void => options.checkMemory?.(restore.memoryBytes + restore.leaseBytes);
+    const store = await loadStore({ chunks: countedChunks(file, path, content, options) }, meta, restore, { checkRoom });
     const [hash, isVerified] = [store.stateHash(), torn.count === 0];
     if ((isVerified && hash !== meta.stateHash) || store.appliedSlot !== meta.index) {
       throw new SnapshotFailure("the state is not the one that the footer describes");
@@ -63,6 +77,7 @@ export async function openBackup(fileSystem: FileSystem, path: string, options: 
       store,
       hash,
       meta,
+      chunks,
       bytes,
       isVerified,
       isBumped: false,
@@ -71,18 +86,21 @@ export async function openBackup(fileSystem: FileSystem, path: string, options: 
   });
 }
 
-async function* counted(chunks: AsyncIterable<Uint8Array>, onRead: (bytes: number) => void): AsyncIterable<Uint8Array> {
-  let bytes = 0;
-  for await (const chunk of chunks) {
-    bytes += chunk.length;
-    onRead(bytes);
-    yield chunk;
-  }
+function countedChunks(file: File, path: string, { meta, chunks }: SnapshotContent, { onProgress }: OpenOptions): SnapshotStore["chunks"] {
+  return async function* (_, roomFor) {
+    let bytes = 0;
+    for (const place of chunks) {
+      const chunk = await readPlace(file, path, place, roomFor?.(place.bytes));
+      bytes += chunk.length;
+      onProgress?.(bytes, meta.bytes);
+      yield chunk;
+    }
+  };
 }
 
-async function readMeta(file: File, path: string): Promise<SnapshotMeta> {
+async function readFooter(file: File, path: string): Promise<SnapshotContent> {
   try {
-    return (await readContent(file, path)).meta;
+    return await readContent(file, path);
   } catch (error) {
     if (!(error instanceof StorageFailure) || (await isMarked(file))) {
       throw error;

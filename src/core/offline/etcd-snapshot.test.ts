@@ -65,9 +65,12 @@ test("a database without a checksum is taken only if the operator skips the chec
   assert.match(await restore(replaced(DATABASE, stamp(0), stamp(1))), /^StorageFailure: .*writes of revision 3 are missing/);
 });
 
-test("a file that does not fit the memory is refused", async () => {
+test("a file that does not fit the memory is refused if its values are loaded, and gets a warning otherwise", async () => {
   for (let i = 0; i < 14; i++) {
     put(source, "city", "x".repeat(2 ** 20));
   }
-  assert.match(await restore(fileOf(source), { memoryBytesMax: 1024 }), /need more than .* of memory.*compact etcd/);
+  const options = { memoryBytesMax: 1024, skipHashCheck: true };
+  const refusal = /^StorageFailure: .*need more than .* of memory.*compact etcd/;
+  assert.match(await restore(fileOf(source), { ...options, keptBytesMax: Number.POSITIVE_INFINITY }), refusal);
+  assert.match(await restore(fileOf(source), options), /^taken\. .*needs more memory than this machine has.*compact etcd/);
 });

@@ -25,6 +25,8 @@ export type OpenOptions = {
   readonly onProgress?: (bytesRead: number, bytesInAll: number) => void;
   /** The memory of this machine. A file of etcd's that does not fit is refused. */
   readonly memoryBytesMax?: number;
+  /** Longer values are checked, but left in the file: the store then answers no reads. By default it gets all. */
+  readonly keptBytesMax?: number;
   /** Takes a file of etcd's whose checksum is wrong, or whose history has a gap, with a warning. */
   readonly skipHashCheck?: boolean;
 };
@@ -60,6 +62,7 @@ async function readChecked<T extends Findings>(
   const checking = check();
   const importing = read(bolt, {
     memoryBytesMax: pageBytesFor(storeBytesWithin(memoryBytesMax)),
+    keptBytesMax: options.keptBytesMax,
     onLeaf: () => onProgress(bolt.bytesRead, size),
   });
   // Both end before the file is closed. A wrong checksum is told first, because it explains any other failure.
@@ -74,7 +77,7 @@ async function readChecked<T extends Findings>(
   return {
     ...imported,
     isVerified: warnings.length === 0,
-    warnings: [...warnings, ...imported.warnings, ...sizeWarnings(imported.liveBytes, memoryBytesMax)],
+    warnings: [...warnings, ...imported.warnings, ...sizeWarnings(imported, memoryBytesMax)],
   };
 }
 
@@ -120,7 +123,11 @@ async function sha256Of(file: File, end: number): Promise<Uint8Array> {
 }
 
 /** The file has no quota, and the servers' settings are not known here. */
-function sizeWarnings(liveBytes: number, memoryBytes: number): readonly string[] {
+function sizeWarnings({ liveBytes, storeBytes }: Findings, memoryBytes: number): readonly string[] {
+  if (storeBytes > pageBytesFor(storeBytesWithin(memoryBytes))) {
+    const advice = "If much of that is history, compact etcd and save a new snapshot.";
+    return [`Data and history take ${formatBytes(storeBytes)}. A server needs more memory than this machine has to load them. ${advice}`];
+  }
   const data = `The current data take ${formatBytes(liveBytes)}`;
   if (liveBytes > dataBytesWithin(memoryBytes)) {
     return [`${data}, too much for the memory of this machine. Servers like it will refuse writes that add to them.`];

@@ -14,10 +14,10 @@ import { applyEntries } from "../server/start/replay.ts";
 import { CLOCK_REVISION_MAX, repeatWarning } from "../server/start/revision-skip.ts";
 import { createDirectory, refuseOccupied } from "../storage/directory/new-directory.ts";
 import { StorageFailure } from "../storage/storage-failure.ts";
-import { type OpenedBackup, openBackup } from "./backup-file.ts";
+import { chunksOfBackup } from "./backup-chunks.ts";
+import { type OpenedBackup, openBackup, SHORT_VALUE_BYTES } from "./backup-file.ts";
 import type { OpenOptions } from "./etcd-snapshot.ts";
 import { copySnapshot, firstEntries, type Tools } from "./new-disk.ts";
-import { chunksOfStore } from "./state.ts";
 
 export type RestoreRequest = {
   /** A backup of Synod, or a snapshot of etcd. */
@@ -43,12 +43,14 @@ export type RestoreRequest = {
   readonly checkRoster?: (roster: readonly RosterEntry[]) => void;
 };
 
+/** Unless `keptBytesMax` says otherwise, long values never enter the memory: the file is read once to check it, and once to copy them. */
 export type RestoreOptions = Omit<OpenOptions, "skipHashCheck"> & {
   /** Called as the snapshot is written. `bytesInAll` is an estimate until the last call. */
   readonly onWritten?: (bytes: number, bytesInAll: number) => void;
 };
 
 export type Restored = {
+  /** It answers reads only if it has kept all values. */
   readonly store: KvStore;
   readonly fingerprint: Hash64;
   /** What becomes of the revisions, for the operator. */
@@ -67,15 +69,16 @@ export async function restore(request: RestoreRequest, tools: Tools & RestoreOpt
   const backup = await openVerified(request, tools);
   request.checkRoster?.(backup.meta?.configuration.roster ?? []);
   const { step, jumps } = planRevisions(request, backup);
-  const store = firstState(backup, step);
-  const chain = await writeDisk(request, store, jumps, tools);
+  const { store } = backup;
+  applyFirstEntries(backup, step);
+  const chain = await writeDisk(request, backup, jumps, tools);
   const outlook = jumps ? JUMPS : repeatWarning(store.revision);
   return { store, fingerprint: jumps ? jumpingFingerprint(chain) : chain, outlook, warnings: backup.warnings };
 }
 
 /** Like etcdutl, it takes a file of etcd's without a checksum only with `skipHashCheck`. */
 async function openVerified({ file, skipHashCheck = false }: RestoreRequest, tools: Tools & RestoreOptions): Promise<OpenedBackup> {
-  const backup = await openBackup(tools.fileSystem, file, { ...tools, skipHashCheck });
+  const backup = await openBackup(tools.fileSystem, file, { keptBytesMax: SHORT_VALUE_BYTES, ...tools, skipHashCheck });
   if (backup.kind === "etcd" && !backup.isVerified && !skipHashCheck) {
     const finding = "it has no checksum, like the member/snap/db of a stopped etcd, and may lack the last writes of etcd's log";
     const remedy = "If etcd can still run, use `etcdctl snapshot save`. Otherwise add --skip-hash-check.";
@@ -95,24 +98,25 @@ function planRevisions({ file, revisions }: RestoreRequest, { store, isBumped }:
   return { step: revisions, jumps: false };
 }
 
-/** The backup's store after the first entries. There is one even without a step, so that an empty store has a slot for its snapshot. */
-function firstState({ store, meta }: OpenedBackup, step: number): KvStore {
+/** There is an entry even without a step, so that an empty store has a slot for its snapshot. */
+function applyFirstEntries({ store, meta }: OpenedBackup, step: number): void {
   takeOrigin(store, { trimmedConfiguration: meta?.configuration ?? null });
   for (const entry of firstEntries(store, step)) {
     applyEntries(store, [entry], [LEVEL_SERVING]);
   }
-  return store;
 }
 
-/** Writes a snapshot of `store`, and a log without an identity. Resolves to the snapshot's chain, which also marks the jump. */
-async function writeDisk(request: RestoreRequest, store: KvStore, jumps: boolean, tools: Tools & RestoreOptions): Promise<Hash64> {
-  const { directory, address, members } = request;
+/** Writes a snapshot of the store, and a log without an identity. Resolves to the snapshot's chain, which also marks the jump. */
+async function writeDisk(request: RestoreRequest, backup: OpenedBackup, jumps: boolean, tools: Tools & RestoreOptions): Promise<Hash64> {
+  const { file, directory, address, members } = request;
+  const { store } = backup;
   const founders = (members ?? [address]).map(addressOf);
   const state = { index: slot(store.appliedSlot), stateHash: store.stateHash() };
   const chain = restoredChain(state, store.revision, jumps);
   await createDirectory({ ...tools, directory }, async (disk) => {
     const configuration = foundersConfiguration(founders, addressOf(address), disk.diskId, members !== undefined);
-    const meta = await copySnapshot(disk, { ...state, chain, configuration }, reported(store, tools));
+    const chunks = reported(chunksOfBackup(tools.fileSystem, file, backup), store, tools);
+    const meta = await copySnapshot(disk, { ...state, chain, configuration }, chunks);
     return [
       { kind: "boot", diskId: disk.diskId, boot: 1, start: 0 },
       { kind: "snapshotInstalled", meta },
@@ -121,10 +125,10 @@ async function writeDisk(request: RestoreRequest, store: KvStore, jumps: boolean
   return chain;
 }
 
-async function* reported(store: KvStore, { onWritten }: RestoreOptions): AsyncIterable<Uint8Array> {
+async function* reported(chunks: AsyncIterable<Uint8Array>, store: KvStore, { onWritten }: RestoreOptions): AsyncIterable<Uint8Array> {
   const { dataBytes } = store.stats();
   let bytes = 0;
-  for await (const chunk of chunksOfStore(store)) {
+  for await (const chunk of chunks) {
     bytes += chunk.length;
     onWritten?.(bytes, Math.max(dataBytes, bytes + 1));
     yield chunk;

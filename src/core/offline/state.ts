@@ -6,6 +6,7 @@ import type { KvStore } from "../kv/kv-store.ts";
 import { rulesOf } from "../kv/old-rules.ts";
 import { Store } from "../kv/store.ts";
 import type { TornSessions } from "../kv/torn-sessions.ts";
+import type { Gap } from "../kv/versions/left-values.ts";
 import { loadStore } from "../server/lifecycle/load-store.ts";
 import { readForward } from "../server/requests/forwards.ts";
 import type { ReadDirectory } from "../storage/directory/read-directory.ts";
@@ -17,14 +18,18 @@ export const TORN =
 
 /** The state that the chunks of a snapshot hold. Throws a SnapshotFailure if they are not one. Only `torn` lets torn sessions pass. */
 export function stateOf({ chunks }: Pick<ReadDirectory, "chunks">, meta: SnapshotMeta, torn?: TornSessions): Promise<KvStore> {
-  return loadStore({ chunks: (_, roomFor) => chunks(meta, roomFor) }, meta, torn === undefined ? Store.restore() : Store.rescue(torn.mend));
+  return loadStore({ chunks: (_, roomFor) => chunks(meta, roomFor) }, meta, Store.rescue({ mend: torn?.mend }));
 }
 
+/** Fetches values that a store has left in a file. */
+export type Fill = (gaps: readonly Gap[]) => Promise<void>;
+
 /** The chunks of a snapshot of `store`. Each is valid until the next. */
-export async function* chunksOfStore(store: KvStore): AsyncIterable<Uint8Array> {
+export async function* chunksOfStore(store: KvStore, fill?: Fill): AsyncIterable<Uint8Array> {
   const view = store.openReadView();
   while (!view.done) {
     const chunk = view.next(Number.MAX_SAFE_INTEGER);
+    await fill?.(view.takeGaps());
     if (chunk !== undefined) {
       yield chunk;
     }

@@ -68,7 +68,9 @@ export async function takeEtcdData(config: ServerConfig, fileSystem: FileSystem,
   const { restore } = await import("../../core/offline/restore.ts");
   const { NO_CHECKSUM } = await import("../../core/offline/etcd-snapshot.ts");
   const isListed = members.map(({ name, peerUrls }) => `${name}=${peerUrls}`).join() !== DEFAULT_LIST;
-  const tools = { fileSystem, clock: new NodeClock(), random: new NodeRandom(), memoryBytesMax: config.maxMemoryBytes };
+  // This server is about to hold all values, so data that do not fit are refused before any file is replaced.
+  const memory = { memoryBytesMax: config.maxMemoryBytes, keptBytesMax: Number.POSITIVE_INFINITY };
+  const tools = { fileSystem, clock: new NodeClock(), random: new NodeRandom(), ...memory };
   const request = {
     file: `${member}/snap/db`,
     address: own,

@@ -1,7 +1,7 @@
 /** Connects the work of core/offline to this machine's files and randomness, for the command line. It must never start a server. */
 
 import { hash64, lowWord } from "../../base/hash64.ts";
-import { aboutBackup, type OpenedBackup, openBackup } from "../../core/offline/backup-file.ts";
+import { aboutBackup, type OpenedBackup, openBackup, SHORT_VALUE_BYTES } from "../../core/offline/backup-file.ts";
 import { type OpenOptions, type SnapshotStatus, statusOfEtcdSnapshot } from "../../core/offline/etcd-snapshot.ts";
 import { prepareRecovery, type Recovery } from "../../core/offline/forced-recovery.ts";
 import type { Tools } from "../../core/offline/new-disk.ts";
@@ -25,6 +25,11 @@ export function loadBackup(path: string, options: Watching & OpenOptions): Promi
   return withInput(path, options, (tools) => openBackup(tools.fileSystem, path, { ...tools, ...options }));
 }
 
+/** The same without its long values: the store only counts. */
+export function verifyBackup(path: string, options: Watching & OpenOptions): Promise<OpenedBackup> {
+  return loadBackup(path, { ...options, keptBytesMax: SHORT_VALUE_BYTES });
+}
+
 /** The status of a file in etcd's format. A backup of Synod is loaded, and its hash is half of the state hash. */
 export function inspectSnapshot(path: string, options: Watching & OpenOptions): Promise<SnapshotStatus> {
   return withInput(path, options, async ({ fileSystem, memoryBytesMax }) => {
@@ -33,7 +38,7 @@ export function inspectSnapshot(path: string, options: Watching & OpenOptions): 
     if (status !== undefined) {
       return status;
     }
-    const { store, hash, meta, bytes, warnings } = await openBackup(fileSystem, path, limited);
+    const { store, hash, meta, bytes, warnings } = await openBackup(fileSystem, path, { ...limited, keptBytesMax: SHORT_VALUE_BYTES });
     const { revision, keys } = store.stats();
     return { hash: lowWord(hash64(hash)) >>> 0, revision, keys, bytes: meta?.bytes ?? bytes, version: "", warnings };
   });

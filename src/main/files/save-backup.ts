@@ -44,7 +44,7 @@ export async function saveBackup(to: string | Pipe, parts: AsyncIterable<BackupP
       const about = { path: dirname(draft), remedy: "Use another disk." };
       throw new StorageFailure("corrupt", "the disk returns other bytes than it was given", about);
     }
-    checked = await checkSaved(files, draft, bytes, { memoryBytesFree: freeMemoryBytes() });
+    checked = await checkSaved(files, draft, { memoryBytesFree: freeMemoryBytes() });
   };
   await save(to, pieces(), { existing: "keep", instead: INSTEAD, check, signal });
   return { bytes, checked };

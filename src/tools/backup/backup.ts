@@ -51,8 +51,8 @@ function keptOf(directory: string, flags: Flags): { readonly count: number; read
 }
 
 async function verify(path: string): Promise<void> {
-  const { loadBackup } = await import("../../main/files/offline.ts");
-  const facts = await loadBackup(path, reading());
+  const { verifyBackup } = await import("../../main/files/offline.ts");
+  const facts = await verifyBackup(path, reading());
   await print(describeBackup(path, facts));
   facts.warnings.forEach(warn);
 }

@@ -62,7 +62,8 @@ export const SYNOD: Store = {
     const memoryBytesMax = Math.min(config.maxMemoryBytes, freeMemoryBytes());
     const request = { file: path, directory: to, address: own.address, members: peers.map(({ address }) => address), revisions: 0 };
     const progress = { onProgress: progressLine("Loading"), onWritten: progressLine("Writing") };
-    const { store, warnings, fingerprint } = await restoreDataDirectory(request, { memoryBytesMax, ...progress });
+    const keptBytesMax = Number.POSITIVE_INFINITY; // the summary reads every value
+    const { store, warnings, fingerprint } = await restoreDataDirectory(request, { memoryBytesMax, keptBytesMax, ...progress });
     const room = Math.min(config.quotaBytes, dataBytesWithin(config.maxMemoryBytes));
     if (store.liveBytes >= room) {
       const problem = `the data take ${formatBytes(store.liveBytes)}, and Synod would refuse writes above ${formatBytes(room)}`;

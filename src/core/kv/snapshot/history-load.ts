@@ -10,6 +10,7 @@ import { FIRST_KEY, type LeaseId, NO_LEASE, OPEN_END, type Pair } from "../model
 import { runToEnd } from "../operations/budget.ts";
 import { Quota } from "../operations/quota.ts";
 import { SESSION_LIMITS, SessionTable } from "../sessions/session-table.ts";
+import type { ValuePlace } from "../versions/left-values.ts";
 import { Mvcc } from "../versions/mvcc.ts";
 import { Reclaimer } from "../versions/reclaim.ts";
 import { NO_BYTES, NO_ROW, type Row } from "../versions/versions.ts";
@@ -64,8 +65,8 @@ export class HistoryLoad {
     }
   }
 
-  /** In the order in which they were written. A deletion has only its key and `modRevision`. */
-  addVersion({ key, value, createRevision, modRevision, version, lease }: Pair): void {
+  /** In the order in which they were written. A deletion has only its key and `modRevision`. A value with a `place` may be left there. */
+  addVersion({ key, value, createRevision, modRevision, version, lease }: Pair, place?: ValuePlace): void {
     const { mvcc } = this;
     const { versions, index, leases } = mvcc;
     mvcc.draftKey(key, 0, key.length);
@@ -83,6 +84,10 @@ export class HistoryLoad {
     draft.createRevision = createRevision;
     draft.version = version;
     const row = versions.add();
+    // A key that loses its lease is hashed again, with its value.
+    if (place !== undefined && (lease === NO_LEASE || leases.get(lease) !== undefined)) {
+      versions.leaveValue(row, place);
+    }
     if (before === NO_ROW) {
       index.insert(row);
     } else {

@@ -9,7 +9,6 @@ import { readItem } from "../auth/codec.ts";
 import { type Caller, NOBODY } from "../auth/model.ts";
 import { LEAF_KEYS_MAX } from "../index/index-leaves.ts";
 import type { KvStore, Restore } from "../kv-store.ts";
-import { LEASE_OVERHEAD_BYTES } from "../limits.ts";
 import { leaseId, sessionId } from "../model.ts";
 import { readSecret } from "../operations/command.ts";
 import { Quota } from "../operations/quota.ts";
@@ -71,6 +70,13 @@ export type RestoredState = {
   readonly auth: AuthTable;
 };
 
+export type LoadOptions = {
+  /** Lets torn sessions pass. The state hash is then not checked. */
+  readonly mend?: Mend | undefined;
+  /** Longer values are left in the file (`left-values.ts`). Their positions count the bytes of all chunks, without their kinds. */
+  readonly keptBytesMax?: number | undefined;
+};
+
 function readHeader(reader: ByteReader): Header {
   const magic = reader.text();
   if (magic !== SNAPSHOT_MAGIC) {
@@ -106,16 +112,6 @@ function readHeader(reader: ByteReader): Header {
   };
 }
 
-/** The bytes of data and history in a snapshot, as the quota counts them. Throws like a restore. */
-export function storeBytesOf(firstChunk: Uint8Array): number {
-  const reader = new ByteReader(firstChunk);
-  if (reader.u8() !== CHUNK_KIND.records || reader.u8() !== RECORD_TAG.header) {
-    throw new SnapshotFailure("the snapshot does not begin with its header");
-  }
-  const { versionBytes, leases } = readHeader(reader);
-  return versionBytes + leases * LEASE_OVERHEAD_BYTES;
-}
-
 function expectEqual(what: string, found: number | string, expected: number | string): void {
   if (found !== expected) {
     throw new SnapshotFailure(`the snapshot is damaged: ${what} ${found}, its header says ${expected}`);
@@ -130,11 +126,14 @@ export class SnapshotRestore implements Restore {
   private readonly auth = new AuthTable();
   private readonly makeStore: (state: RestoredState) => KvStore;
   private readonly mend: Mend | undefined;
+  private readonly keptBytesMax: number;
   private header: Header | undefined;
   private tornSessions = 0;
   private hasSecrets = false;
   /** The records being read. */
   private chunk: Uint8Array = NO_BYTES;
+  /** The bytes of all earlier records. */
+  private bytesBefore = 0;
   private reader = new ByteReader(NO_BYTES);
   private pieces: Uint8Array[] = [];
   private versions = 0;
@@ -153,9 +152,10 @@ export class SnapshotRestore implements Restore {
   /** Each version by its number, plus FREES if its event frees one. That spares most events a visit to their row, far away in memory. */
   private readonly rows = new NumberTable();
 
-  constructor(limits: SessionLimits, makeStore: (state: RestoredState) => KvStore, mend?: Mend) {
+  constructor(limits: SessionLimits, makeStore: (state: RestoredState) => KvStore, { mend, keptBytesMax }: LoadOptions = {}) {
     this.sessions = new SessionTable(limits);
     this.mend = mend;
+    this.keptBytesMax = keptBytesMax ?? Number.POSITIVE_INFINITY;
     this.makeStore = makeStore;
   }
 
@@ -164,6 +164,9 @@ export class SnapshotRestore implements Restore {
     const body = chunk.subarray(1);
     switch (chunk[0]) {
       case CHUNK_KIND.records:
+        if (this.pieces.length > 0) {
+          throw new SnapshotFailure("the snapshot is damaged: a record lacks its last piece");
+        }
         this.read(body);
         return;
       case CHUNK_KIND.piece:
@@ -182,12 +185,17 @@ export class SnapshotRestore implements Restore {
     return this.mvcc.memoryBytes;
   }
 
+  get leaseBytes(): number {
+    return this.mvcc.leases.sum.bytes;
+  }
+
   fitTo(memoryBytes: number): void {
     this.mvcc.fitTo(memoryBytes);
     this.mvcc.versions.slab.expectGrowth(Number.isFinite(memoryBytes)); // pages are prepared ahead only where they are known to fit
   }
 
   private read(records: Uint8Array): void {
+    this.bytesBefore += this.chunk.length;
     this.chunk = records;
     this.reader = new ByteReader(records);
   }
@@ -387,6 +395,9 @@ export class SnapshotRestore implements Restore {
       this.endedAt = draft.revision;
     } else {
       const row = this.addRow();
+      if (valueLength > this.keptBytesMax) {
+        mvcc.versions.leaveValue(row, { position: this.bytesBefore + reader.position - valueLength, crc: 0 });
+      }
       if (this.endedAt > 0) {
         this.count(mvcc.versions.end(row, this.endedAt));
       }

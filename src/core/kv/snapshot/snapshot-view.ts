@@ -11,11 +11,12 @@ import { type AuthItem, writeItem } from "../auth/codec.ts";
 import { IndexCursor } from "../index/index-cursor.ts";
 import type { ReadView } from "../kv-store.ts";
 import type { LeaseImage } from "../leases/lease-table.ts";
-import { SNAPSHOT_CHUNK_BYTES } from "../limits.ts";
+import { SNAPSHOT_CHUNK_BYTES, VERSION_OVERHEAD_BYTES } from "../limits.ts";
 import { FIRST_KEY, OPEN_END, type Pin, type Revision, revision, type SessionId } from "../model.ts";
 import type { Budget } from "../operations/budget.ts";
 import type { Quota } from "../operations/quota.ts";
 import type { SessionImage, SessionTable } from "../sessions/session-table.ts";
+import { type Gap, readNote, type ValuePlace } from "../versions/left-values.ts";
 import type { Mvcc } from "../versions/mvcc.ts";
 import { NumberTable } from "../versions/number-table.ts";
 import { NO_ROW, type Row, TOMBSTONE } from "../versions/versions.ts";
@@ -79,6 +80,8 @@ export class SnapshotView implements ReadView {
   private readonly chunks: Chunks;
   private readonly ordinals = new Ordinals();
   private writer = new ByteWriter(FIRST_CHUNK_CAPACITY);
+  /** The left values in the writer. */
+  private gaps: { readonly from: number; readonly end: number; readonly place: ValuePlace }[] = [];
   private finished = false;
   private closed = false;
 
@@ -109,6 +112,7 @@ export class SnapshotView implements ReadView {
 
   next(units: number): Uint8Array | undefined {
     assert(!this.closed || this.finished, "a closed view is not read");
+    assert(this.gaps.length === 0, "gaps are filled before the view goes on");
     if (this.finished) {
       return undefined;
     }
@@ -120,6 +124,13 @@ export class SnapshotView implements ReadView {
       return this.writer.finish();
     }
     return turn.value;
+  }
+
+  takeGaps(): readonly Gap[] {
+    const { gaps } = this;
+    const written = this.writer.finish();
+    this.gaps = [];
+    return gaps.map(({ from, end, place }) => ({ position: place.position, crc: place.crc, into: written.subarray(from, end) }));
   }
 
   close(): void {
@@ -230,9 +241,7 @@ export class SnapshotView implements ReadView {
   }
 
   private sizeBound(row: Row): number {
-    const { versions } = this.source.mvcc;
-    versions.open(row);
-    return versions.keyLength + versions.valueLength + VERSION_FIELDS_BYTES;
+    return this.source.mvcc.versions.weightOf(row) - VERSION_OVERHEAD_BYTES + VERSION_FIELDS_BYTES;
   }
 
   private writeVersion(tag: number, row: Row): void {
@@ -252,7 +261,14 @@ export class SnapshotView implements ReadView {
       if (lease !== 0n) {
         writer.big64(lease);
       }
-      writer.bytes(bytes.subarray(keyFrom + keyLength, keyFrom + keyLength + valueLength));
+      const valueFrom = keyFrom + keyLength;
+      const wholeLength = versions.weightOf(row) - VERSION_OVERHEAD_BYTES - keyLength;
+      if (wholeLength === valueLength) {
+        writer.bytes(bytes.subarray(valueFrom, valueFrom + valueLength));
+      } else {
+        writer.varint(wholeLength).skip(wholeLength);
+        this.gaps.push({ from: writer.length - wholeLength, end: writer.length, place: readNote(bytes, valueFrom) });
+      }
     }
     this.ordinals.give(row);
     this.budget.left -= 1 + valueLength / 4096;
@@ -365,6 +381,9 @@ export class SnapshotView implements ReadView {
     }
     this.writer = new ByteWriter(size);
     write();
+    if (this.gaps.length > 0) {
+      yield undefined; // the record must be whole before it is cut
+    }
     const record = this.writer.finish();
     const room = SNAPSHOT_CHUNK_BYTES - 1;
     for (let from = 0; from < record.length; from += room) {

@@ -151,6 +151,12 @@ export class Slab {
     }
   }
 
+  /** Gives up the record that `allocate` made last, so that the next one takes its place. */
+  takeBack(size: number): void {
+    this.pageAt(this.page).used -= size;
+    this.free(this.page, size);
+  }
+
   /** Gives up the value of a record. It becomes a record that nobody owns, unless it is too short for a header. */
   cutValue(index: number, offset: number): void {
     const { words } = this.pageAt(index);

@@ -10,6 +10,7 @@ import { compareSpans, type Span } from "../../../base/native.ts";
 import { VERSION_OVERHEAD_BYTES } from "../limits.ts";
 import type { Found } from "../model.ts";
 import { Cells } from "./cells.ts";
+import { NOTE_BYTES, noteOf, type ValuePlace } from "./left-values.ts";
 import { RowPlaces } from "./row-places.ts";
 import { copyBytes, RECORD_HEADER_BYTES, recordBytes, Slab } from "./slab.ts";
 import { HASH_SEED, ItemHasher } from "./state-hash.ts";
@@ -132,6 +133,20 @@ export class Versions {
     }
     this.hash(row);
     return row;
+  }
+
+  /** Right after `add` has returned the put `row`: keeps a note in place of its value (`left-values.ts`). */
+  leaveValue(row: Row, place: ValuePlace): void {
+    const { draft } = this;
+    assert(draft.valueLength > NOTE_BYTES, "a left value is longer than its note");
+    const weight = this.weightOf(row);
+    this.slab.takeBack(this.sizeOf(row));
+    draft.valueSource = noteOf(place);
+    draft.valueFrom = 0;
+    draft.valueLength = NOTE_BYTES;
+    this.writeRecord(row, draft);
+    const cell = this.cellOf(row);
+    this.wordsOf(cell)[(cell & CHUNK_MASK) * ROW_WORDS + WEIGHT] = weight;
   }
 
   /** Adds the tombstone that follows the put `row`, and returns it. */
