@@ -51,7 +51,10 @@ function* fileOf(backup: BackupSource): Messages {
   const partOf = (value: Uint8Array): Uint8Array => {
     checksum.update(value);
     // The codec would copy it twice, each time into new memory.
-    return new FieldWriter().begin(uncleared(FIELD_BYTES_MAX + value.length)).slice(BackupPartSchema.field.file.number, value).written();
+    return new FieldWriter()
+      .begin(uncleared(FIELD_BYTES_MAX + value.length))
+      .slice(BackupPartSchema.field.file.number, value)
+      .written();
   };
   yield partOf(backup.fileHead());
   while (!backup.done) {

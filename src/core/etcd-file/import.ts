@@ -56,8 +56,6 @@ export type Marks = {
 /** `missingRevision`: the first revision after the last compaction that has lost writes. etcd leaves no such gap. */
 export type Findings = {
   readonly liveBytes: number;
-  /** With the history. */
-  readonly storeBytes: number;
   readonly warnings: readonly string[];
   readonly missingRevision: number | undefined;
 };
@@ -75,16 +73,15 @@ export async function importStore(bolt: BoltReader, options: ImportOptions): Pro
   const { users, warnings, missingRevision, marks, ...revisions } = await readDatabase(bolt, load, options);
   const { store, orphans } = load.finish(revisions);
   store.loadUsers(users);
-  const { liveBytes, dataBytes: storeBytes } = store.stats();
-  return { store, liveBytes, storeBytes, warnings: [...orphanWarnings(orphans), ...warnings], missingRevision, ...marks };
+  return { store, liveBytes: store.liveBytes, warnings: [...orphanWarnings(orphans), ...warnings], missingRevision, ...marks };
 }
 
 /** Checks all that `importStore` does, and builds no store. */
 export async function surveyStore(bolt: BoltReader, options: ImportOptions): Promise<Surveyed> {
   const census = new Census();
   const { revision, warnings, missingRevision } = await readDatabase(bolt, census, options);
-  const { keys, liveBytes, memoryBytes: storeBytes, orphans } = census;
-  return { revision, keys, liveBytes, storeBytes, warnings: [...orphanWarnings(orphans), ...warnings], missingRevision };
+  const { keys, liveBytes, orphans } = census;
+  return { revision, keys, liveBytes, warnings: [...orphanWarnings(orphans), ...warnings], missingRevision };
 }
 
 function orphanWarnings(orphans: number): readonly string[] {

@@ -23,7 +23,7 @@ export const NO_CHECKSUM =
 
 export type OpenOptions = {
   readonly onProgress?: (bytesRead: number, bytesInAll: number) => void;
-  /** The memory of this machine. A file of etcd's that does not fit is refused. */
+  /** The memory of this machine. A file of etcd's whose store does not fit is refused. */
   readonly memoryBytesMax?: number;
   /** Longer values are checked, but left in the file: the store then answers no reads. By default it gets all. */
   readonly keptBytesMax?: number;
@@ -32,8 +32,16 @@ export type OpenOptions = {
 };
 
 /** Rejects with MalformedBytes, EtcdFileRefused, or an error of the file. */
-export function openEtcdSnapshot(file: File, options: OpenOptions): Promise<Imported & { readonly isVerified: boolean }> {
-  return readChecked(file, options, importStore);
+export async function openEtcdSnapshot(file: File, options: OpenOptions): Promise<Imported & { readonly isVerified: boolean }> {
+  const imported = await readChecked(file, options, importStore);
+  const { dataBytes } = imported.store.stats();
+  if (dataBytes <= pageBytesFor(storeBytesWithin(options.memoryBytesMax ?? Number.POSITIVE_INFINITY))) {
+    return imported;
+  }
+  const warning =
+    `Data and history take ${formatBytes(dataBytes)}. A server needs more memory than this machine has to load them. ` +
+    "If much of that is history, compact etcd and save a new snapshot.";
+  return { ...imported, warnings: [...imported.warnings, warning] };
 }
 
 /** Runs `read` on the database, and checks the file's checksum meanwhile. */
@@ -77,7 +85,7 @@ async function readChecked<T extends Findings>(
   return {
     ...imported,
     isVerified: warnings.length === 0,
-    warnings: [...warnings, ...imported.warnings, ...sizeWarnings(imported, memoryBytesMax)],
+    warnings: [...warnings, ...imported.warnings, ...sizeWarnings(imported.liveBytes, memoryBytesMax)],
   };
 }
 
@@ -123,11 +131,7 @@ async function sha256Of(file: File, end: number): Promise<Uint8Array> {
 }
 
 /** The file has no quota, and the servers' settings are not known here. */
-function sizeWarnings({ liveBytes, storeBytes }: Findings, memoryBytes: number): readonly string[] {
-  if (storeBytes > pageBytesFor(storeBytesWithin(memoryBytes))) {
-    const advice = "If much of that is history, compact etcd and save a new snapshot.";
-    return [`Data and history take ${formatBytes(storeBytes)}. A server needs more memory than this machine has to load them. ${advice}`];
-  }
+function sizeWarnings(liveBytes: number, memoryBytes: number): readonly string[] {
   const data = `The current data take ${formatBytes(liveBytes)}`;
   if (liveBytes > dataBytesWithin(memoryBytes)) {
     return [`${data}, too much for the memory of this machine. Servers like it will refuse writes that add to them.`];

@@ -83,7 +83,7 @@ async function load(meta: SnapshotMeta, stopsAfterTicks?: number): Promise<reado
     log: SILENT_LOGGER,
     driver: { replica, deliver: (event) => seen.push(event.kind === "snapshotLoaded" ? `${event.kind} ${event.ok}` : event.kind) },
     applier,
-    restore: () => ({ memoryBytes: 0, write: () => {}, fitTo: () => {}, step: () => true, finish: () => received }),
+    restore: () => ({ leaseBytes: 0, memoryBytes: 0, write: () => {}, fitTo: () => {}, step: () => true, finish: () => received }),
     writes: { onGap: () => seen.push("gap") },
   });
   snapshots.onEffect({ kind: "receiveSnapshot", meta });
