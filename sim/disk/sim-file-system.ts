@@ -181,8 +181,13 @@ class SimFile implements File {
     });
   }
 
-  read(position: number, length: number): Promise<Uint8Array> {
-    return this.ask({ effect: () => this.inode.read(position, length) });
+  read(position: number, length: number, room?: Uint8Array): Promise<Uint8Array> {
+    const effect = (): Uint8Array => {
+      const bytes = this.inode.read(position, length);
+      room?.set(bytes);
+      return room?.subarray(0, bytes.length) ?? bytes;
+    };
+    return this.ask({ effect });
   }
 
   sync(): Promise<void> {

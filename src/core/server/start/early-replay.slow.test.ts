@@ -2,9 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TestDisk } from "../../../../sim/testing/test-disk.ts";
-import { commandsBatch, NOOP_BATCH } from "../../../paxos/terms/batch.ts";
+import { ballot } from "../../../paxos/terms/ballot.ts";
+import { commandsBatch, configurationBatch, NOOP_BATCH } from "../../../paxos/terms/batch.ts";
+import { atLevel } from "../../../paxos/terms/configuration.ts";
 import { slot } from "../../../paxos/terms/ids.ts";
-import { lastStored, type WalRecord } from "../../../paxos/terms/record.ts";
+import { heldValue, lastStored, type WalRecord } from "../../../paxos/terms/record.ts";
 import { Store } from "../../kv/store.ts";
 import { bytes, chunksOf, payloadOf, run } from "../../kv/testing/kit.ts";
 import { segmentName, snapshotName } from "../../storage/directory/layout.ts";
@@ -84,6 +86,25 @@ test("the store is dropped if the replica would apply its last slot again", asyn
   assert.notEqual(store, null, "an earlier slot does no harm");
   const stored = lastStored(storage.durable);
   assert.equal((await start(await diskOf({ last: { ...last, slot: stored, batch: putOf(`key ${stored - 1}`) } }))).store, null);
+});
+
+test("values that stay in memory keep their bytes while later segments are read", async () => {
+  const disk = new TestDisk();
+  const { storage } = await openWorld(disk, 1);
+  const { configuration } = snapshotBase(1);
+  const change = configurationBatch({ ...atLevel(configuration, 10), origin: bytes("hash of root") });
+  const batches = Array.from({ length: SLOTS }, (_, i) => (i === 20 ? change : putOf(`key ${i}`, 3000 + i)));
+  await commit(storage, [IDENTITY]);
+  for (const [i, batch] of batches.entries()) {
+    const at = slot(i + 1);
+    await commit(storage, [i % 2 === 0 ? { kind: "learn", slot: at, batch } : { kind: "accept", slot: at, ballot: ballot(1, 1), batch }]);
+  }
+  await storage.close();
+  const { durable } = (await start(disk)).storage;
+  assert.deepEqual(
+    batches.map((_, i) => heldValue(durable, slot(i + 1))),
+    batches,
+  );
 });
 
 test("a damaged snapshot gives no store, and does not keep the start from falling back", async () => {

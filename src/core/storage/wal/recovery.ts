@@ -4,9 +4,11 @@
  * Anything that cannot be explained by a crash is a StorageFailure: acknowledged data is never cut off.
  */
 import { ByteReader, MalformedBytes } from "../../../base/bytes.ts";
+import { returnable } from "../../../base/native.ts";
 import { readRecord } from "../../../paxos/codec/record-codec.ts";
 import { compareBallots, equalBallots } from "../../../paxos/terms/ballot.ts";
-import { slot } from "../../../paxos/terms/ids.ts";
+import type { Batch } from "../../../paxos/terms/batch.ts";
+import { type Slot, slot } from "../../../paxos/terms/ids.ts";
 import { applyRecord, copyDurable, type Durable, leaveOnDisk, type WalRecord } from "../../../paxos/terms/record.ts";
 import type { File, FileSystem } from "../../ports/file.ts";
 import type { LogFollower } from "../../ports/log-follower.ts";
@@ -110,7 +112,7 @@ async function recoverFrom(
       chunks: (index, roomFor) => chunksOf(fileSystem, pathIn(directory, snapshotName(index)), roomFor),
     });
   }
-  const { durable, live, ends } = await replayChain(scansOf(chain, newestScan), leanSegments, follower);
+  const { durable, live, ends } = await replayChain(scansOf(chain, newestScan, isLean), leanSegments, follower);
   // A segment is written in one format, and the newest header always holds our identity.
   const isResumable = newest.header.version === LAYOUT_VERSION && newest.header.base.replica === durable.replica;
   return {
@@ -200,14 +202,29 @@ function outlookOf({ at, header }: OpenedSegment, { batches }: SegmentScan): Dur
   return durable;
 }
 
-/** Scans the segments in order. The disk reads the next one while the caller works. Its failure waits for its turn. */
-async function* scansOf(chain: readonly OpenedSegment[], newestScan: SegmentScan): AsyncIterable<Scanned> {
-  const scanOf = async (segment: OpenedSegment, next: SegmentHeader | undefined): Promise<Scanned> => {
-    refuseShort(segment);
-    const known = next && { end: next.previousEnd, lastLsn: next.firstLsn - 1 };
-    return { segment, scan: known === undefined ? newestScan : await scanSegment(segment.file, segment.header, known) };
+/**
+ * Scans the segments in order. The disk reads the next one while the caller works. Its failure waits for its turn.
+ * If `isLean`, all but the newest take turns in two arrays, so their bodies are valid only until the next scan is asked for.
+ */
+async function* scansOf(chain: readonly OpenedSegment[], newestScan: SegmentScan, isLean: boolean): AsyncIterable<Scanned> {
+  const rooms: Uint8Array[] = [];
+  const roomFor = (i: number, bytes: number): Uint8Array => {
+    const used = rooms[i % 2];
+    const room = used !== undefined && used.length >= bytes ? used : returnable(bytes);
+    rooms[i % 2] = room;
+    return room;
   };
-  const start = (i: number) => Promise.allSettled(chain.slice(i, i + 1).map((segment) => scanOf(segment, chain[i + 1]?.header)));
+  const scanOf = async (segment: OpenedSegment, i: number): Promise<Scanned> => {
+    refuseShort(segment);
+    const next = chain[i + 1]?.header;
+    if (next === undefined) {
+      return { segment, scan: newestScan };
+    }
+    const known = { end: next.previousEnd, lastLsn: next.firstLsn - 1 };
+    const room = isLean ? roomFor(i, Math.max(known.end, segment.at.bytes)) : undefined;
+    return { segment, scan: await scanSegment(segment.file, segment.header, known, room) };
+  };
+  const start = (i: number) => Promise.allSettled(chain.slice(i, i + 1).map((segment) => scanOf(segment, i)));
   let ahead = start(0);
   try {
     for (let i = 1, [outcome] = await ahead; outcome !== undefined; i++, [outcome] = await ahead) {
@@ -233,9 +250,10 @@ async function replayChain(scans: AsyncIterable<Scanned>, leanSegments: number, 
     durable ??= copyDurable(segment.header.base);
     refuseContradiction(segment, durable);
     const replayed: LiveSegment = { ...segment.at, generation: segment.header.generation, places: [], maxSlot: 0 };
+    const lent = live.length < leanSegments ? new Map<Batch, Slot>() : null;
     for (const batch of scan.batches) {
       const { bodyBytes, first, last } = batch.header;
-      replayBatch(durable, batch, segment.at.path);
+      replayBatch(durable, batch, segment.at.path, lent);
       notePlace(replayed, { position: batch.position, bodyBytes, first, last });
     }
     const last = slot(live.length < leanSegments ? Math.min(durable.hint, replayed.maxSlot) : 0);
@@ -245,6 +263,7 @@ async function replayChain(scans: AsyncIterable<Scanned>, leanSegments: number, 
     for (stored = Math.max(stored, durable.trimmed); stored < last; stored++) {
       leaveOnDisk(durable, slot(stored + 1));
     }
+    copyHeld(durable, lent ?? []);
     live.push(replayed);
     ends.push(endOf(segment, scan));
   }
@@ -271,12 +290,30 @@ function refuseContradiction({ at, header }: OpenedSegment, durable: Durable): v
   }
 }
 
-function replayBatch(durable: Durable, { header, body, position }: ScannedBatch, path: string): void {
+/** `lent` is given if the body will be overwritten. It gets the values: their payloads are the only views of the body. */
+function replayBatch(durable: Durable, { header, body, position }: ScannedBatch, path: string, lent: Map<Batch, Slot> | null): void {
   for (const record of decodeRecords(body, header.records, path, position)) {
     applyRecord(durable, record);
+    if (record.kind === "accept" || record.kind === "learn") {
+      lent?.set(record.batch, record.slot);
+    }
   }
   if (compareBallots(durable.promised, header.promised) !== 0) {
     throw corrupt(path, `the batch at byte ${position} states a promise that differs from its records`);
+  }
+}
+
+/** Gives those of the `lent` values that stay in memory bytes of their own. */
+function copyHeld({ accepted, learned }: Durable, lent: Iterable<readonly [Batch, Slot]>): void {
+  const copyOf = (batch: Batch): Batch => (batch.payload.length === 0 ? batch : { ...batch, payload: batch.payload.slice() });
+  for (const [batch, at] of lent) {
+    const entry = accepted.get(at);
+    if (entry?.batch === batch) {
+      accepted.set(at, { ...entry, batch: copyOf(batch) });
+    }
+    if (learned.get(at) === batch) {
+      learned.set(at, copyOf(batch));
+    }
   }
 }
 

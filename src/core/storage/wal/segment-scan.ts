@@ -51,8 +51,11 @@ export class WindowReader {
   private readonly windowBytes: number;
   private window: Uint8Array = new Uint8Array(0);
   private from = 0;
+  private room: Uint8Array | undefined;
 
-  constructor(file: Pick<File, "read">, windowBytes = READ_WINDOW_BYTES) {
+  /** `room` takes the first window. */
+  constructor(file: Pick<File, "read">, windowBytes = READ_WINDOW_BYTES, room?: Uint8Array) {
+    this.room = room;
     this.windowBytes = windowBytes;
     this.file = file;
   }
@@ -61,7 +64,8 @@ export class WindowReader {
   async view(position: number, length: number): Promise<Uint8Array> {
     const offset = position - this.from;
     if (offset < 0 || offset + length > this.window.length) {
-      this.window = await this.file.read(position, Math.max(length, this.windowBytes));
+      this.window = await this.file.read(position, Math.max(length, this.windowBytes), this.room);
+      this.room = undefined;
       this.from = position;
       return this.window.subarray(0, length);
     }
@@ -71,9 +75,9 @@ export class WindowReader {
 
 type Cursor = { position: number; previousEnd: number; lsn: number; oldestLive: number };
 
-/** Scans the segment of `file`, whose header was read before. */
-export async function scanSegment(file: File, segment: SegmentHeader, known: KnownEnd | null): Promise<SegmentScan> {
-  const reader = new WindowReader(file, known?.end);
+/** Scans the segment of `file`, whose header was read before. The bodies may be views of `room`, which holds `known.end` bytes. */
+export async function scanSegment(file: File, segment: SegmentHeader, known: KnownEnd | null, room?: Uint8Array): Promise<SegmentScan> {
+  const reader = new WindowReader(file, known?.end, room);
   const batches: ScannedBatch[] = [];
   const damage: Damage[] = [];
   const cursor: Cursor = {
