@@ -17,7 +17,6 @@ type Builtins = {
   readonly "node:crypto": {
     createHash(name: "sha256"): Digest;
     timingSafeEqual(a: Uint8Array, b: Uint8Array): boolean;
-    randomFill(bytes: Uint8Array, done: () => void): void;
   };
 };
 declare const process: { getBuiltinModule<Name extends keyof Builtins>(name: Name): Builtins[Name] };
@@ -41,15 +40,6 @@ export const MAPPED_BYTES = 32 * 1024 * 1024;
 /** Like `uncleared`, but a large array goes back to the system when it is collected. It is the start of a block whose rest takes no memory. */
 export function returnable(length: number): Uint8Array {
   return length < MAPPED_BYTES / 4 ? uncleared(length) : uncleared(Math.max(length, MAPPED_BYTES)).subarray(0, length);
-}
-
-/**
- * Makes an array of `length` arbitrary bytes that another thread has written: the first write to new memory costs several times as much as
- * a later one.
- */
-export function touchElsewhere(length: number, done: (bytes: Uint8Array) => void): void {
-  const bytes = uncleared(length);
-  process.getBuiltinModule("node:crypto").randomFill(bytes, () => done(bytes));
 }
 
 /** V8 begins an incremental collection when arrays have grown by 64 MiB since the last one. */

@@ -334,7 +334,7 @@ export interface KvStore {
    * It leaves no more gaps, and no more free rows, than `roomBytes`, the memory that is still free.
    */
   maintain(units: number, roomBytes?: number): boolean;
-  /** While the store is filled as fast as possible, another thread prepares its memory. */
+  /** While the store is filled as fast as possible, it reserves memory ahead. */
   expectGrowth(isExpected: boolean): void;
   /** From now on, takes and frees memory in steps that are small beside `memoryBytes`, and drops replies that do not fit. */
   fitTo(memoryBytes: number): void;

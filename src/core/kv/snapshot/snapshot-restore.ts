@@ -191,7 +191,7 @@ export class SnapshotRestore implements Restore {
 
   fitTo(memoryBytes: number): void {
     this.mvcc.fitTo(memoryBytes);
-    this.mvcc.versions.slab.expectGrowth(Number.isFinite(memoryBytes)); // pages are prepared ahead only where they are known to fit
+    this.mvcc.versions.slab.expectGrowth(true);
   }
 
   private read(records: Uint8Array): void {

@@ -1,30 +1,24 @@
-/** The pages that a growing slab has prepared on another thread. Each is one request for random bytes. */
-import { equal } from "node:assert/strict";
-import crypto from "node:crypto";
+/** The sizes of a slab's pages, and when they are allocated. */
+import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import { setImmediate } from "node:timers/promises";
-import { LARGE_PAGE_BYTES, OWN_PAGE_SHARE, PAGE_BYTES, Slab } from "./slab.ts";
+import { LARGE_PAGE_BYTES, OWN_PAGE_SHARE, PAGE_BYTES, RESERVED_PAGES, Slab } from "./slab.ts";
 
 const OWN_PAGE_BYTES = PAGE_BYTES * OWN_PAGE_SHARE;
 
-test("a load that never yields has one page prepared, not a second one for each that it fills", async (t) => {
-  const { mock } = t.mock.method(crypto, "randomFill");
+test("a growing slab allocates many large pages at once, and drops the unused ones when the growth ends", (t) => {
+  const { mock } = t.mock.method(Buffer, "allocUnsafeSlow");
   const slab = new Slab();
-  const fill = (pages: number): void => {
+  const allocatedFor = (pages: number): number => {
+    mock.resetCalls();
     for (let bytes = 0; bytes < pages * LARGE_PAGE_BYTES; bytes += OWN_PAGE_BYTES) {
       slab.allocate(OWN_PAGE_BYTES);
     }
+    return mock.calls.filter(({ arguments: [bytes] }) => bytes === LARGE_PAGE_BYTES).length;
   };
   slab.expectGrowth(true);
-  fill(4);
-  equal(mock.callCount(), 1);
-  while (slab.donated === undefined) {
-    await setImmediate();
-  }
-  const { donated } = slab;
-  fill(1);
-  equal(slab.pageAt(slab.page).bytes === donated, true, "the prepared page is used");
-  equal(mock.callCount(), 2);
+  deepEqual([allocatedFor(2), allocatedFor(3), slab.memoryBytes], [RESERVED_PAGES, 0, 5 * LARGE_PAGE_BYTES]);
+  slab.expectGrowth(false);
+  equal(allocatedFor(2), 2);
 });
 
 test("the slab of a small server leaves the allocator no more small pages than fit into one of its large ones", () => {

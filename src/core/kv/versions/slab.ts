@@ -4,7 +4,7 @@
  * state: nothing here may influence a reply.
  */
 import { assert } from "../../../base/assert.ts";
-import { MAPPED_BYTES, touchElsewhere, uncleared } from "../../../base/native.ts";
+import { MAPPED_BYTES, uncleared } from "../../../base/native.ts";
 
 /** A page. Its records are found through their owners, or by walking it from the start. */
 export type Page = {
@@ -30,6 +30,8 @@ export const LARGE_PAGE_BYTES = MAPPED_BYTES;
 const PAGE_SHARE_MAX = 1 / 64;
 /** Empty small pages kept for reuse; more go back to the runtime. */
 export const SPARE_PAGES_MAX = 4;
+/** V8 collects its whole heap whenever arrays have grown by 64 MiB, but only once or twice for this many pages that come together. */
+export const RESERVED_PAGES = 16;
 /** The unit in which the system hands out memory. */
 const SYSTEM_PAGE_BYTES = 4096;
 
@@ -75,8 +77,6 @@ export class Slab {
   /** Place of the record that `allocate` made last. */
   page = 0;
   offset = 0;
-  /** An array that becomes the next large page, instead of a new one. */
-  donated: Uint8Array | undefined;
   smallPageBytes = PAGE_BYTES;
   private readonly pages: Page[] = [];
   private readonly freeIndexes: number[] = [];
@@ -88,8 +88,8 @@ export class Slab {
   /** A slab that was large once takes no more small pages: the allocator keeps those when they are freed, on top of the large ones. */
   private hasGrown = false;
   private isGrowing = false;
-  /** A prepared page arrives only when the event loop turns. A load that never lets it turn must not pile them up. */
-  private isPreparing = false;
+  /** Arrays for the next large pages. They take no memory until they are written. */
+  private reserved: Uint8Array[] = [];
 
   /** Bytes of all pages, spares included. The unused rest of the current page does not count: it takes no memory until it is written. */
   get memoryBytes(): number {
@@ -174,10 +174,10 @@ export class Slab {
     }
   }
 
-  /** While growth is expected, each large page that is used whole has the next one prepared. */
+  /** While growth is expected, large pages are allocated many at a time. */
   expectGrowth(isExpected: boolean): void {
     this.isGrowing = isExpected;
-    this.donated = undefined;
+    this.reserved = [];
   }
 
   /**
@@ -217,19 +217,13 @@ export class Slab {
   }
 
   private newPage(bytes: number): Page {
-    const { donated } = this;
-    if (this.isGrowing && !this.isPreparing && Math.min(bytes, this.pageBytesMax) === LARGE_PAGE_BYTES) {
-      this.isPreparing = true;
-      touchElsewhere(bytes, (page) => {
-        this.isPreparing = false;
-        this.donated = this.isGrowing ? page : undefined;
-      });
-    }
-    if (donated?.length !== bytes) {
+    if (!this.isGrowing || Math.min(bytes, this.pageBytesMax) < LARGE_PAGE_BYTES) {
       return pageOf(uncleared(bytes).subarray(0, this.pageBytesMax));
     }
-    this.donated = undefined;
-    return pageOf(donated);
+    if (this.reserved.length === 0) {
+      this.reserved = Array.from({ length: RESERVED_PAGES }, () => uncleared(bytes));
+    }
+    return pageOf(this.reserved.pop() as Uint8Array);
   }
 
   private addPage(page: Page): number {
