@@ -18,7 +18,7 @@ import { fullName } from "./common/text.ts";
 import type { Pace } from "./throughput/contest.ts";
 import { FULL, measureAll } from "./throughput/measure.ts";
 import { headline, publishedTable, TABLES } from "./throughput/published.ts";
-import { type Run, remarksText, writeLatest } from "./throughput/report.ts";
+import { countsTable, type Run, remarksText, writeLatest } from "./throughput/report.ts";
 import { API_SERVER, pickRows } from "./throughput/rows.ts";
 import { type Played, scenarioTable } from "./throughput/scenarios.ts";
 
@@ -113,7 +113,7 @@ async function measureRows(): Promise<void> {
   );
   const publishRun = (soFar: Run): void => {
     publish("api-server", publishedTable(soFar, "api-server"));
-    publish("production", publishedTable(soFar, "production"));
+    publish("production", [publishedTable(soFar, "production"), ...countsTable(soFar)].join("\n\n"));
     publish("benchmark", [publishedTable(soFar, "benchmark"), ...remarksText(soFar)].join("\n\n"));
     publish("headline", headline(soFar, MACHINE.cores));
     if (flags.write) {

@@ -4,9 +4,9 @@
  */
 import { tableOf } from "../../test/support/page.ts";
 import { ratioText } from "../common/chart.ts";
-import { type Spread, spread } from "../common/statistics.ts";
+import type { Spread } from "../common/statistics.ts";
 import { fullName } from "../common/text.ts";
-import { cell, pairsOf, type RowResult, type Run, rangeText, ratioOf, ratiosOf } from "./report.ts";
+import { cell, clearWinner, pairsOf, type RowResult, type Run, rangeText, ratioOf } from "./report.ts";
 import type { Row } from "./rows.ts";
 
 /** The rows that the README shows, whoever wins them, with titles that need no other page. The last two are etcd's strengths. */
@@ -25,10 +25,9 @@ type Table = (typeof TABLES)[number];
 
 const tableOfRow = ({ kind }: Row): Table => (kind === "api-server" || kind === "production" ? kind : "benchmark");
 
-/** A store is better only if it was so in every round. */
-function betterOne({ row, figures }: RowResult): "Synod" | "etcd" | "neither" {
-  const { min, max } = spread(ratiosOf(row, figures));
-  return min > 1 ? "Synod" : max < 1 ? "etcd" : "neither";
+function betterOne(result: RowResult): "Synod" | "etcd" | "neither" {
+  const side = clearWinner(result);
+  return side === undefined ? "neither" : side === 0 ? "Synod" : "etcd";
 }
 
 const overEtcd = ({ row, figures }: RowResult): Spread => ratioOf(figures, row.judged.figure) as Spread;

@@ -58,10 +58,22 @@ function cellWithRatio(figures: ReadonlyArray<readonly Figures[]>, name: keyof F
   return ratio === undefined ? cell(figures, name) : `${cell(figures, name)} (${ratioText(ratio.median)})`;
 }
 
-/** The system that is better in the median, with a question mark if the other one won a round. */
-function winner({ row, figures }: RowResult, systems: readonly Named[]): string {
+/** Rounds on the same clusters share their luck, such as what V8 has inlined. So two clusters of one build can differ in every round. */
+const LUCK_OF_A_CLUSTER = 1.05;
+
+/** The side that was better in every round, and by more than luck in the median. */
+export function clearWinner({ row, figures }: RowResult): 0 | 1 | undefined {
   const { median, min, max } = spread(ratiosOf(row, figures));
-  return `${systems[median > 1 ? 0 : 1]?.name}${min <= 1 && max >= 1 ? "?" : ""}`;
+  if (min > 1 && median > LUCK_OF_A_CLUSTER) {
+    return 0;
+  }
+  return max < 1 && median < 1 / LUCK_OF_A_CLUSTER ? 1 : undefined;
+}
+
+/** The system that is better in the median, with a question mark unless that is clear. */
+function winner(result: RowResult, systems: readonly Named[]): string {
+  const { median } = spread(ratiosOf(result.row, result.figures));
+  return `${systems[median > 1 ? 0 : 1]?.name}${clearWinner(result) === undefined ? "?" : ""}`;
 }
 
 /** One run for each system but the last, of that system and the last, with a result for each line of the table. */

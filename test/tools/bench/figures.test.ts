@@ -4,11 +4,12 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { drawChart } from "../../../bench/common/chart.ts";
-import { bothWays, pairRatios, spread, turns } from "../../../bench/common/statistics.ts";
+import { bothWays, pairRatios, randomTurns, spread, turns } from "../../../bench/common/statistics.ts";
 import { FULL } from "../../../bench/throughput/measure.ts";
 import { headline, publishedTable } from "../../../bench/throughput/published.ts";
-import { pairsOf, passage, type Run, ratiosOf, table, verdict } from "../../../bench/throughput/report.ts";
+import { clearWinner, pairsOf, passage, type Run, ratiosOf, table, verdict } from "../../../bench/throughput/report.ts";
 import { API_SERVER, pickRows, ROWS, type Row } from "../../../bench/throughput/rows.ts";
+import { seedPrng } from "../../../src/base/prng.ts";
 import { RESULTS } from "../../support/page.ts";
 import { ROOT } from "../../support/processes.ts";
 
@@ -41,6 +42,34 @@ test("systems take turns: A B B A", () => {
       [1, 0],
     ],
   );
+});
+
+test("short turns come in an order that the seed decides, and no side gets ahead", () => {
+  const order = randomTurns(seedPrng(1), 2, 50);
+  assert.deepEqual(randomTurns(seedPrng(1), 2, 50), order);
+  assert.notDeepEqual(randomTurns(seedPrng(2), 2, 50), order);
+  const pairs = Array.from({ length: 50 }, (_, at) => order.slice(2 * at, 2 * at + 2).join());
+  assert.deepEqual(new Set(pairs), new Set(["0,1", "1,0"]));
+});
+
+test("a side wins only in every round, and by more than two clusters of one build differ", () => {
+  const winnerOf = (...rates: number[]) =>
+    clearWinner({ row: rowNamed("put 1x1"), figures: [rates.map((perSecond) => ({ perSecond })), rates.map(() => ({ perSecond: 100 }))] });
+  assert.equal(winnerOf(101, 110, 120), 0);
+  assert.equal(winnerOf(99, 90, 80), 1);
+  assert.equal(winnerOf(99, 150, 160), undefined);
+  assert.equal(winnerOf(102, 103, 104), undefined);
+  assert.equal(winnerOf(98, 97, 96), undefined);
+});
+
+test("counts have a table of their own, in which etcd's timers are unknown", () => {
+  const counts = [
+    { messages: 4, timers: 0.5, syncs: 1.8, wakeUps: 12 },
+    { messages: 6, timers: undefined, syncs: 2, wakeUps: 40 },
+  ];
+  const result = { row: rowNamed("idle"), figures: [[{ cpuPercent: 1, residentMiB: 1, privateMiB: 1 }]], counts };
+  const text = passage({ systems: [{ name: "Synod", version: "1" }], pace: FULL, results: [result], remarks: [] });
+  assert.ok(text.includes("| idle, each second | 4 / 6 | 0.5 / ? | 1.8 / 2 | 12 / 40 |"), text);
 });
 
 test("a row is judged by its own figure", () => {
