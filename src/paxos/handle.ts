@@ -6,8 +6,9 @@ import { onSnapshotTaken, trimUnlessFetched } from "./liveness/catch-up-source.t
 import { onCheckpoint } from "./liveness/checkpoint.ts";
 import { onNominate, scheduleFirstNomination, tickElection } from "./liveness/election.ts";
 import { voidGrantOfGone } from "./liveness/grant.ts";
+import { sendHeartbeat } from "./liveness/heartbeat.ts";
 import { informEager, tickCoordinator } from "./liveness/office.ts";
-import { informOne, sendPing } from "./liveness/ping.ts";
+import { informOne } from "./liveness/ping.ts";
 import { announceStop, handOverAsAsked, tickPriority, withdraw } from "./liveness/priority.ts";
 import { onRead, onReadCancel, tickReads, voidRounds } from "./liveness/read-index.ts";
 import { hastenResend, tickResend } from "./liveness/resend.ts";
@@ -154,7 +155,7 @@ function onTick(state: ReplicaState, out: Outbox): void {
   if (state.now >= state.nextPingAt) {
     resendGenesis(state, out);
     remindPeers(state, out);
-    sendPing(state, out, false);
+    sendHeartbeat(state, out);
   }
   tickResend(state, out);
   tickElection(state, out);

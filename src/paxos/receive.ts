@@ -6,7 +6,7 @@ import { onCatchUpReply, onSnapshotChunk, onSnapshotOffer } from "./liveness/cat
 import { onCatchUp, onSnapshotRequest } from "./liveness/catch-up-source.ts";
 import { answerCandidate, notePromise, onHandover, onPrepareRefused } from "./liveness/election.ts";
 import { renewGrant } from "./liveness/grant.ts";
-import { onPing, onPong } from "./liveness/ping-handlers.ts";
+import { onLoneInform, onPing, onPong } from "./liveness/ping-handlers.ts";
 import { onPriority } from "./liveness/priority.ts";
 import { onReadIndex, onReadIndexReply } from "./liveness/read-index.ts";
 import { noteAccepted, onFailing } from "./liveness/resend.ts";
@@ -23,7 +23,6 @@ import { onPin, onPinAck } from "./membership/upgrade.ts";
 import { onPropose } from "./safety/acceptor.ts";
 import { onPromise } from "./safety/candidate.ts";
 import { onReminder } from "./safety/disk-memory.ts";
-import { onInform } from "./safety/learner.ts";
 import { hasIdentity } from "./safety/peers.ts";
 import { stepDownIfBelow } from "./safety/proposer.ts";
 import { refuse } from "./safety/refusals.ts";
@@ -114,7 +113,7 @@ function dispatch(state: ReplicaState, out: Outbox, { peer, header, message }: {
     case "nack":
       return onNack(state, out, peer, message);
     case "inform":
-      return onInform(state, out, message.inform);
+      return onLoneInform(state, out, message.inform);
     case "catchUp":
       return onCatchUp(state, out, peer, message);
     case "catchUpReply":

@@ -29,12 +29,12 @@ export function checkPong({ okFor, promised, ballot }: Pong): void {
   }
 }
 
-/** Only a Propose or Ping creates or renews a grant to another replica, and no lower ballot replaces a grant in force (38). */
+/** Only a Propose, Inform or Ping creates or renews a grant to another replica. No lower ballot replaces a grant in force (38). */
 export function checkGrant(before: ReplicaState["grant"], { grant, durable, now }: Readonly<ReplicaState>, event: Event): void {
   if (grant === null) {
     return;
   }
-  const isAsked = event.kind === "receive" && (event.message.kind === "propose" || event.message.kind === "ping");
+  const isAsked = event.kind === "receive" && ["propose", "inform", "ping"].includes(event.message.kind);
   if (grant.owner !== durable.replica && !isAsked) {
     throw new Violation("38", `replica ${durable.replica} grants ${formatBallot(grant.ballot)} its support, which nobody asked it for`);
   }

@@ -178,6 +178,9 @@ test("a new stream of a peer that was silent replaces ours of before; one of a p
   equal(seen.includes("abort"), false);
   clock.next();
   clock.next();
+  link.greeted(true); // a quiet follower is silent for so long
+  equal(seen.includes("abort"), false);
+  clock.next();
   link.greeted(true);
   equal(seen.at(-1), "abort");
   equal(clock.next(), 0);
@@ -257,7 +260,7 @@ test("each stream that is replaced gives the next more time, which shrinks while
     clock.next();
   }
   last().onOpen();
-  deepEqual([clock.next(), clock.next()], [1000, 1000]);
+  deepEqual([clock.next(), clock.next(), clock.next()], [1000, 1000, 1000]);
   link.greeted(true);
   clock.next();
   last().onOpen();
@@ -348,6 +351,7 @@ test("a new run of the peer is a clone while the old one answers at its address,
       link.heard(1);
       clock.next();
     }
+    clock.next(); // as between two Pings of a quiet follower
     deepEqual([link.admits("second"), link.admits("first")], [false, true]);
     if (ending === "closed") {
       last().onEnd({ kind: "lost" });

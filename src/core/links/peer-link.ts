@@ -21,7 +21,7 @@ import { PeerName, type PeerNameOptions } from "./peer-name.ts";
 export const REDIAL_MS_FIRST = 20;
 export const REDIAL_MS_LAST = 500;
 /**
- * A peer's stream is replaced after a silence of SUSPECTS_SILENT × suspectMs, which spans several Pings, but at least this long.
+ * A peer's stream is replaced after a silence of SUSPECTS_SILENT × suspectMs, which spans two Pings or more, but at least this long.
  * A connection gets the same time from dialling to an answer.
  */
 export const SILENCE_MS_MIN = 2000;
@@ -34,8 +34,10 @@ export const PATIENCE_UNREACHED = 2;
 export const CALM_CHECKS = 8;
 /** The silence limit is divided into this many checks. A stream that is silent for all of them is dropped. */
 export const SILENCE_CHECKS = 4;
+/** So many checks may pass between two Pings of a quiet follower. */
+const QUIET_CHECKS = 2;
 /** If the peer opens a new stream after this many silent checks, our own stream is presumed dead. */
-export const DEAF_CHECKS = 2;
+export const DEAF_CHECKS = QUIET_CHECKS + 1;
 /** Bytes queued to one peer above which messages to it are dropped: it gets them by catch-up. */
 export const PEER_QUEUE_BYTES_MAX = 32 * 1024 * 1024;
 
@@ -291,20 +293,22 @@ export class PeerLink {
 
   private look(silentChecks: number): void {
     this.silentChecks = silentChecks;
-    this.watch = this.options.clock.after(this.timeoutMs / SILENCE_CHECKS, () => {
-      this.age++;
-      this.calmChecks = this.silentChecks === 0 ? this.calmChecks + 1 : 0;
-      if (this.calmChecks >= CALM_CHECKS) {
-        this.calmChecks = 0;
-        this.patience = Math.max(1, this.patience / 2);
-      }
-      if (this.silentChecks >= SILENCE_CHECKS) {
-        this.beMorePatient(PATIENCE_MAX);
-        this.giveUp();
-      } else {
-        this.look(this.silentChecks + 1);
-      }
-    });
+    this.watch = this.options.clock.after(this.timeoutMs / SILENCE_CHECKS, () => this.checkSilence(), "poll");
+  }
+
+  private checkSilence(): void {
+    this.age++;
+    this.calmChecks = this.silentChecks < QUIET_CHECKS ? this.calmChecks + 1 : 0;
+    if (this.calmChecks >= CALM_CHECKS) {
+      this.calmChecks = 0;
+      this.patience = Math.max(1, this.patience / 2);
+    }
+    if (this.silentChecks >= SILENCE_CHECKS) {
+      this.beMorePatient(PATIENCE_MAX);
+      this.giveUp();
+    } else {
+      this.look(this.silentChecks + 1);
+    }
   }
 
   private onLost(refused: boolean): void {

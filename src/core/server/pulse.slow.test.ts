@@ -1,5 +1,5 @@
 /** How often the servers of a cluster in virtual time wake and speak: rarely at rest, and soon enough when something happens. */
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../../sim/testing/test-cluster.ts";
 import { step } from "../../paxos/replica.ts";
@@ -15,14 +15,13 @@ async function atRest() {
   return { cluster, coordinator };
 }
 
-test("an idle server ticks once for each of its Pings, and its clock keeps up", async () => {
+test("an idle server ticks once in each of its intervals, and its clock keeps up", async () => {
   const { cluster } = await atRest();
   const stalled = () => [0, 1, 2].reduce((sum, i) => sum + cluster.server(i).replicaState.stalled, 0);
-  const before = { ticks: cluster.events.of("tick"), pings: cluster.sent.of("ping"), stalled: stalled() };
+  const before = { ticks: cluster.events.of("tick"), stalled: stalled() };
   await cluster.run(3000);
   const ticks = cluster.events.of("tick") - before.ticks;
   ok(ticks >= 48 && ticks <= 51, `${ticks} ticks: 30 of the coordinator, and 10 of each follower`);
-  equal(cluster.sent.of("ping") - before.pings, ticks);
   ok(stalled() - before.stalled < 90_000);
 });
 

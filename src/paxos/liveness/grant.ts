@@ -1,6 +1,6 @@
 /**
  * A grant is an acceptor's commitment to refuse other candidates for a while, so that a working coordinator is not deposed (PROTOCOL §2.2).
- * Safety never depends on grants. Only a Propose or Ping of an active coordinator creates or renews one (invariant 38).
+ * Safety never depends on grants. Only a Propose, Inform or Ping of an active coordinator creates or renews one (invariant 38).
  */
 import { assert } from "../../base/assert.ts";
 import { nextInt } from "../../base/prng.ts";
@@ -43,7 +43,7 @@ export function followedCoordinator(
   return peer === undefined ? null : { replica: grant.owner, address: peer.address, ballot: grant.ballot };
 }
 
-/** Gives or renews the grant to the coordinator of `ballot`, after its Propose or Ping. The ballot must not be below our promise. */
+/** Gives or renews the grant to the coordinator of `ballot`, after its heartbeat. The ballot must not be below our promise. */
 export function renewGrant(state: ReplicaState, ballot: Ballot): void {
   assert(compareBallots(ballot, state.durable.promised) >= 0, "no grant for a ballot below our promise");
   const held = currentGrant(state);

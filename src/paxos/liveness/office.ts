@@ -7,7 +7,7 @@ import { watchedOf } from "../membership/autopilot.ts";
 import { patienceWith, patienceWithBatches } from "../safety/patience.ts";
 import { hasQuorum, isCounted, otherVoters, peerOf, quorumWithMe } from "../safety/peers.ts";
 import { stepDown } from "../safety/proposer.ts";
-import { isDiskOk, isHeard, isLive, longestDelay, supports, unsyncedFor } from "../safety/suspicion.ts";
+import { isDiskOk, isHeard, isLive, longestDelay, supportedAt, supports, unsyncedFor } from "../safety/suspicion.ts";
 import { isVoter } from "../terms/configuration.ts";
 import type { Micros, ReplicaId } from "../terms/ids.ts";
 import type { Outbox } from "../terms/outbox.ts";
@@ -117,7 +117,7 @@ export function tickCoordinator(state: ReplicaState, out: Outbox): void {
 }
 
 function isMerelyLate(state: ReplicaState, peer: Peer): boolean {
-  return isHeard(state, peer) && state.now - peer.okSentAt <= LATE_GRANTS * patienceWith(state, peer, state.options.grantMs);
+  return isHeard(state, peer) && state.now - supportedAt(peer) <= LATE_GRANTS * patienceWith(state, peer, state.options.grantMs);
 }
 
 /** Hands over from a stalled disk to faster ones, and from a full disk to a quorum that has room. */

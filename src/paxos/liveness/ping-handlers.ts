@@ -12,9 +12,9 @@ import { stepDownIfBelow } from "../safety/proposer.ts";
 import { isQuarantined } from "../safety/quarantine.ts";
 import { ownDisk } from "../safety/suspicion.ts";
 import { BALLOT_ZERO, compareBallots, equalBallots } from "../terms/ballot.ts";
-import type { Ping, Pong } from "../terms/message.ts";
+import type { InformPart, Ping, Pong } from "../terms/message.ts";
 import { type Outbox, send } from "../terms/outbox.ts";
-import { type Peer, type ReplicaState, smoothed } from "../terms/state.ts";
+import { NEVER, type Peer, type ReplicaState, smoothed } from "../terms/state.ts";
 import { compareCheckpoint } from "./checkpoint.ts";
 import { notePromised, onPreVotePong } from "./election.ts";
 import { currentGrant, renewGrant } from "./grant.ts";
@@ -30,12 +30,8 @@ export function onPing(state: ReplicaState, out: Outbox, peer: Peer, ping: Ping)
   }
   const ballot = ping.coordinator?.inform.ballot ?? BALLOT_ZERO;
   if (counted && ping.coordinator !== null) {
-    state.highestRound = Math.max(state.highestRound, ballot.round);
-    stepDownIfBelow(state, out, ballot, "another server coordinates a higher ballot");
-    if (ping.coordinator.wantGrant && compareBallots(ballot, state.durable.promised) >= 0) {
-      renewGrant(state, ballot);
-    }
-    onInform(state, out, ping.coordinator.inform);
+    followCoordinator(state, out, ping.coordinator);
+    noteHeard(state, peer, ping.hears);
     if (ping.coordinator.settling !== null) {
       acknowledgeEntry(state, out, ping.coordinator.settling, peer.address);
     }
@@ -58,6 +54,33 @@ export function onPing(state: ReplicaState, out: Outbox, peer: Peer, ping: Ping)
   }
   if (counted && ping.checkpoint !== null) {
     compareCheckpoint(state, out, peer, ping.checkpoint);
+  }
+}
+
+/** An Inform that comes alone is a heartbeat that needs no answer. A late one must not hold up the election after a crash. */
+export function onLoneInform(state: ReplicaState, out: Outbox, inform: InformPart): void {
+  if (!differsAt(state, inform.decided, inform.chain)) {
+    followCoordinator(state, out, { inform, wantGrant: !state.election.coordinatorGone });
+  }
+}
+
+function followCoordinator(state: ReplicaState, out: Outbox, { inform, wantGrant }: { inform: InformPart; wantGrant: boolean }): void {
+  const { ballot } = inform;
+  state.highestRound = Math.max(state.highestRound, ballot.round);
+  stepDownIfBelow(state, out, ballot, "another server coordinates a higher ballot");
+  if (wantGrant && compareBallots(ballot, state.durable.promised) >= 0) {
+    renewGrant(state, ballot);
+  }
+  onInform(state, out, inform);
+}
+
+/** The coordinator asks whether we hear the voters that it misses (PROTOCOL §4.1). For those, only their own messages count. */
+function noteHeard(state: ReplicaState, coordinator: Peer, hears: Ping["hears"]): void {
+  coordinator.hears = hears;
+  for (const peer of state.peers.values()) {
+    if (peer !== coordinator && !hears.includes(peer.replica)) {
+      peer.excusedAt = NEVER;
+    }
   }
 }
 

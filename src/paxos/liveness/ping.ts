@@ -17,11 +17,21 @@ import { askForChains } from "./log-comparison.ts";
 
 /** This many Pings are remembered however old, a minute's worth: a very late Pong is how we learn that our timeouts are too short. */
 const PINGS_KEPT = 600;
-/** While all is well, a follower pings once in this many intervals. */
+/** While all is well, a follower's interval is this many times pingMs. */
 const FOLLOWER_INTERVALS = 3;
 
 /** Sends one Ping to everybody, now; returns its seq, which is never used again. */
 export function sendPing(state: ReplicaState, out: Outbox, preVote: boolean): number {
+  beginInterval(state);
+  state.pingedAt = state.now;
+  if (state.coordinator !== null) {
+    state.coordinator.informDue = NOT_DUE;
+  }
+  return ping(state, out, [...state.peers.values()], { preVote, compare: askForChains(state, preVote) });
+}
+
+/** Sets the time of the next Ping, and does what is due once in an interval. */
+export function beginInterval(state: ReplicaState): void {
   state.nextPingAt = state.now + pingInterval(state);
   const { coordinator, rhythm } = state;
   if (state.now - rhythm.at >= micros(state.options.pingMs)) {
@@ -31,9 +41,7 @@ export function sendPing(state: ReplicaState, out: Outbox, preVote: boolean): nu
   }
   if (coordinator !== null) {
     renewGrant(state, coordinator.ballot);
-    coordinator.informDue = NOT_DUE;
   }
-  return ping(state, out, [...state.peers.values()], { preVote, compare: askForChains(state, preVote) });
 }
 
 /** Sends a Ping for a read or a stop to some peers. It does not take the place of the next one to everybody. */
@@ -46,15 +54,20 @@ export function hasAnswered(peer: Peer): boolean {
   return peer.pongSeq >= peer.pingSeq;
 }
 
-/** Failover rests on the coordinator's Pings alone. So a follower pings rarely, as long as every peer answers promptly. */
-function pingInterval(state: ReplicaState): Micros {
+/** Whether the peer has answered our last Ping, and has lately answered all within an interval. */
+export function isPrompt(state: ReplicaState, peer: Peer): boolean {
+  return hasAnswered(peer) && peer.delay < micros(state.options.pingMs);
+}
+
+/** Failover rests on the coordinator's heartbeats alone. So a follower has longer intervals, as long as every peer answers promptly. */
+export function pingInterval(state: ReplicaState): Micros {
   const { pingMs, suspectMs } = state.options;
   const usual = micros(pingMs);
   if (state.coordinator !== null || currentGrant(state) === null) {
     return usual;
   }
   for (const peer of state.peers.values()) {
-    if (!hasAnswered(peer) || peer.delay >= usual) {
+    if (!isPrompt(state, peer)) {
       return usual;
     }
   }

@@ -34,18 +34,23 @@ function isOverdue(state: ReplicaState, peer: Peer, since: Micros): boolean {
 
 /** Whether the peer sent any message lately, and its process is not known to be gone. */
 export function isHeard(state: ReplicaState, peer: Peer): boolean {
-  return !peer.gone && !isOverdue(state, peer, peer.lastHeard);
+  return !peer.gone && !isOverdue(state, peer, Math.max(peer.lastHeard, peer.excusedAt));
 }
 
 /** Whether the peer answered a Ping lately. Such peers are the "live set". Quorum size never depends on it (PROTOCOL §2.1). */
 export function isLive(state: ReplicaState, peer: Peer): boolean {
-  return !peer.gone && !isOverdue(state, peer, peer.lastPong);
+  return !peer.gone && !isOverdue(state, peer, Math.max(peer.lastPong, peer.excusedAt));
 }
 
 /** Whether the peer supported our ballot lately. A Pong counts from the sending of its Ping, which adds one interval. */
 export function supports(state: ReplicaState, peer: Peer): boolean {
   const { grantMs, pingMs } = state.options;
-  return state.now - peer.okSentAt <= patienceWith(state, peer, grantMs) + micros(pingMs);
+  return state.now - supportedAt(peer) <= patienceWith(state, peer, grantMs) + micros(pingMs);
+}
+
+/** When the peer last supported our ballot, or was trusted to. Reads never rest on this. */
+export function supportedAt(peer: Peer): Micros {
+  return Math.max(peer.okSentAt, peer.excusedAt);
 }
 
 /** The longest recent round trip to a voter that is heard. */

@@ -134,6 +134,8 @@ export type Peer = {
   heardSince: Micros;
   lastHeard: Micros;
   lastPong: Micros;
+  /** When a Ping to it was last left out because all was well. Its silence counts from then (liveness/heartbeat.ts). */
+  excusedAt: Micros;
   decided: Slot;
   /** As reported in its last Pong. */
   disk: DiskState;
@@ -171,7 +173,7 @@ export type Peer = {
   /** Our newest Ping to it, and the newest that it answered. */
   pingSeq: number;
   pongSeq: number;
-  /** The replicas that it hears, as reported in that Pong. */
+  /** The replicas that it hears, as reported in that Pong or, by a coordinator, in a Ping. */
   hears: readonly ReplicaId[];
   /** The first slot of our unanswered CatchUp to it. We may ask it again, or ask others, in the meantime. */
   asked: Slot | null;
@@ -384,6 +386,8 @@ export type ReplicaState = {
   readonly peers: Map<Address, Peer>;
   highestRound: number;
   pingSeq: number;
+  /** When the last Ping to everybody left, and when the next is sent or left out. */
+  pingedAt: Micros;
   nextPingAt: Micros;
   nextHelloAt: Micros;
   /** Sending times of recent Pings, by seq. */
@@ -504,6 +508,7 @@ export function newPeer(address: Address, heardOf: Micros = 0): Peer {
     heardSince: NEVER,
     lastHeard: NEVER,
     lastPong: NEVER,
+    excusedAt: NEVER,
     decided: SLOT_ZERO,
     disk: "ok",
     diskStalledAt: NEVER,
@@ -580,6 +585,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     peers,
     highestRound: 0,
     pingSeq: 0,
+    pingedAt: NEVER,
     nextPingAt: 0,
     nextHelloAt: 0,
     pingsSent: new Map(),

@@ -9,6 +9,7 @@ import { headerOf, owesInform } from "../replica.ts";
 import type { Effect, Event } from "../terms/effect.ts";
 import { diskId } from "../terms/ids.ts";
 import type { Header, Message } from "../terms/message.ts";
+import { NOT_DUE } from "../terms/state.ts";
 import { describeMessage, type Naming } from "../views/describe.ts";
 import { checkRead, createHistory, readFloor } from "./invariants/cluster.ts";
 import { type ScriptedHooks, ScriptedServer } from "./scripted-server.ts";
@@ -84,6 +85,8 @@ export class TranscriptCluster {
   readonly failing = new Map<string, number>();
   private readonly hidden = new Set([...NOISE.values()].flat());
   now = 0;
+  /** The Informs that were sent without news, as text. They are shown and hidden with the Pings. */
+  private readonly heartbeats = new Set<string>();
   /** Ticks come in this rhythm while time passes. */
   tickMicros = 10_000;
   /** Whether the servers that are created from now on are held to the invariants. */
@@ -203,7 +206,8 @@ export class TranscriptCluster {
   }
 
   private isShown(message: Message): boolean {
-    return !this.quiet && !this.hidden.has(message.kind);
+    const isHeartbeat = message.kind === "inform" && this.heartbeats.has(describeMessage(message, this.naming));
+    return !this.quiet && !this.hidden.has(isHeartbeat ? "ping" : message.kind);
   }
 
   /** Puts a message on its way whatever rules hold. */
@@ -239,7 +243,14 @@ export class TranscriptCluster {
       return;
     }
     const before = this.lines.length;
-    this.runAll(name, server.deliver(event));
+    const hasNews = server.state.coordinator?.informDue !== NOT_DUE;
+    const effects = server.deliver(event);
+    for (const effect of event.kind === "tick" && !hasNews ? effects : []) {
+      if (effect.kind === "send" && effect.message.kind === "inform") {
+        this.heartbeats.add(describeMessage(effect.message, this.naming));
+      }
+    }
+    this.runAll(name, effects);
     if (event.kind === "receive" && this.lines.length === before && this.isShown(event.message)) {
       this.write(`${name} ${describeEvent(event, this.naming)}`);
     }
