@@ -5,6 +5,8 @@
 
 import { MICROS_A_MILLI } from "../../base/time.ts";
 import { isAtRest, LONG_STALL_MS } from "../../paxos/replica.ts";
+import type { Micros } from "../../paxos/terms/ids.ts";
+import { micros, NEVER } from "../../paxos/terms/state.ts";
 import type { Clock, TimerHandle } from "../ports/clock.ts";
 import type { Lifecycle } from "./lifecycle/lifecycle.ts";
 import type { ReplicaDriver } from "./loop/replica-driver.ts";
@@ -22,7 +24,7 @@ export type PulseOptions = {
   readonly onTick: () => void;
   /** Whether the server has work that only ticks move on. */
   readonly hasChores: () => boolean;
-  /** Whether requests wait. Most are answered long before the next tick, so only one that meets a tick brings more of them. */
+  /** Whether requests wait. Most are answered long before the next tick, so only slow ones that meet a tick bring more of them. */
   readonly hasRequests: () => boolean;
 };
 
@@ -31,6 +33,8 @@ export class Pulse {
   private timer: TimerHandle | null = null;
   /** Whether the timer runs until the next Ping. */
   private isResting = false;
+  /** When no request was waiting last, by the replica's clock. */
+  private calmAt: Micros = NEVER;
   /** Wall clock minus monotonic clock, ms, when last compared. */
   private offsetMs = 0;
   /** When the next tick is due, by the wall clock, which also runs while the machine is suspended. */
@@ -53,6 +57,7 @@ export class Pulse {
 
   /** Ends the rest if work has come up. */
   stir(): void {
+    this.calmAt = this.options.hasRequests() ? this.calmAt : this.options.driver.replica.now;
     if (this.isResting && !this.mayRest()) {
       this.timer?.cancel();
       this.arm(false);
@@ -66,6 +71,11 @@ export class Pulse {
 
   private mayRest(): boolean {
     return isAtRest(this.options.driver.replica) && !this.options.hasChores();
+  }
+
+  private hasSlowRequests(): boolean {
+    const { driver, hasRequests, pingMs } = this.options;
+    return hasRequests() && driver.replica.now - this.calmAt > micros(pingMs / TICKS_PER_PING);
   }
 
   private arm(rests: boolean): void {
@@ -87,7 +97,7 @@ export class Pulse {
     this.offsetMs = offset;
     this.options.onTick();
     if (this.timer !== null) {
-      this.arm(this.mayRest() && !this.options.hasRequests());
+      this.arm(this.mayRest() && !this.hasSlowRequests());
     }
   }
 
