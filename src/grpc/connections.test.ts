@@ -272,6 +272,7 @@ test("an address is distrusted for a minute after its flood, and no longer", (t)
     connections.attach(socket, socket, { distrust } as unknown as Conversation);
     return distrust.mock.callCount();
   });
+  connections.close();
   assert.deepEqual(distrusted, [1, 0]);
 });
 

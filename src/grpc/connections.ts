@@ -11,6 +11,7 @@ import { ConnectionMemory } from "./connection-memory.ts";
 import { ERROR } from "./http2/frames.ts";
 import type { LinkWatcher } from "./http2/socket-link.ts";
 import type { KeepAlive } from "./keep-alive.ts";
+import { pollEvery } from "./polls.ts";
 import { type Caller, callerOf, originOf } from "./terms/caller.ts";
 import type { GrpcLimits } from "./terms/limits.ts";
 
@@ -79,7 +80,7 @@ export class Connections {
   private readonly options: ConnectionsOptions;
   private readonly entries = new Map<Socket, Entry>();
   private readonly guests = new Set<Socket>();
-  private readonly timer: NodeJS.Timeout;
+  private readonly stopChecks: () => void;
   private readonly memory: ConnectionMemory;
   /** The origins whose connections were cut off for a flood, and when. */
   private readonly flooders = new Map<string, number>();
@@ -87,7 +88,7 @@ export class Connections {
   constructor(options: ConnectionsOptions) {
     this.options = options;
     this.memory = new ConnectionMemory(options.limits, () => this.holders());
-    this.timer = setInterval(() => this.check(), CHECK_INTERVAL_MS).unref();
+    this.stopChecks = pollEvery(CHECK_INTERVAL_MS, () => this.check());
   }
 
   get size(): number {
@@ -171,7 +172,7 @@ export class Connections {
   }
 
   close(): void {
-    clearInterval(this.timer);
+    this.stopChecks();
   }
 
   private check(): void {

@@ -5,8 +5,11 @@ export interface Clock {
   nowMicros(): number;
   /** Wall-clock milliseconds since 1970: for logs, and to notice a suspend; never for decisions of the protocol. */
   wallMillis(): number;
-  /** Calls back once after `millis`; the handle cancels it. A `background` timer does not keep the process alive. */
-  after(millis: number, callback: () => void, kind?: "background"): TimerHandle;
+  /**
+   * Calls back once after `millis`; the handle cancels it. A `background` timer does not keep the process alive. Nor does a `poll`, which
+   * is for checks that repeat. It may come early, to share its wake-up with other polls.
+   */
+  after(millis: number, callback: () => void, kind?: "background" | "poll"): TimerHandle;
   /** Calls back at the end of this turn of the event loop, after the input of the turn was delivered. */
   endOfTurn(callback: () => void): void;
 }

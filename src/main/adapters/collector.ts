@@ -17,7 +17,7 @@ const MARGIN_BYTES = 72 * MIB;
 const STEP_BYTES = 8 * MIB;
 /** No work fills memory faster, so the time until the next look follows from the room that is left. */
 const BYTES_A_MILLI = 2 * MIB;
-const LOOK_MS = { min: 4, max: 200 };
+const LOOK_MS = { min: 4, max: 1000 };
 /** Pings leave arrays too, but take seconds for this much. */
 const CHANGE_BYTES_MIN = 64 * 1024;
 /** One call of `watch` lasts this long. So it ends with its server, although the process may go on. */

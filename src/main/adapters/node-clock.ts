@@ -2,6 +2,7 @@
 import { performance } from "node:perf_hooks";
 import { MICROS_A_MILLI } from "../../base/time.ts";
 import type { Clock, TimerHandle } from "../../core/ports/clock.ts";
+import { pollAfter } from "../../grpc/polls.ts";
 
 /** performance.now() reads CLOCK_MONOTONIC anew at each call (never the loop's cached time), in fractions of a millisecond. */
 export class NodeClock implements Clock {
@@ -13,7 +14,10 @@ export class NodeClock implements Clock {
     return Date.now();
   }
 
-  after(millis: number, callback: () => void, kind?: "background"): TimerHandle {
+  after(millis: number, callback: () => void, kind?: "background" | "poll"): TimerHandle {
+    if (kind === "poll") {
+      return { cancel: pollAfter(millis, callback) };
+    }
     const timer = setTimeout(callback, millis);
     if (kind === "background") {
       timer.unref();

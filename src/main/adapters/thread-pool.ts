@@ -1,4 +1,5 @@
 import { access } from "node:fs";
+import { pollEvery } from "../../grpc/polls.ts";
 
 const NUDGE_EVERY_MS = 1000;
 
@@ -7,5 +8,5 @@ const NUDGE_EVERY_MS = 1000;
  * at a time then hangs for good. The next request wakes a thread, which does both, so this makes one each second. It keeps no process alive.
  */
 export function keepThreadPoolAwake(): void {
-  setInterval(() => access(process.execPath, () => {}), NUDGE_EVERY_MS).unref();
+  pollEvery(NUDGE_EVERY_MS, () => access(process.execPath, () => {}));
 }

@@ -4,6 +4,7 @@
 import { stat } from "node:fs/promises";
 import { isDeepStrictEqual } from "node:util";
 import { StorageFailure } from "../../core/storage/storage-failure.ts";
+import { pollAfter } from "../../grpc/polls.ts";
 
 /** The interval between checks for a change. */
 const POLL_MS = 1000;
@@ -43,23 +44,23 @@ export function follow<T>({ paths, read, first, onChange, onUnusable }: FollowOp
   };
   // Not fs.watchFile: it takes its first look some time after the call, and never tells of a change before that.
   let seen: string | undefined;
-  let timer: NodeJS.Timeout | null;
+  let cancel: (() => void) | null;
   const poll = async (): Promise<void> => {
     const now = (await Promise.all(paths.map(versionOf))).join();
-    if (timer !== null) {
-      timer.refresh();
+    if (cancel !== null) {
+      cancel = pollAfter(POLL_MS, poll);
       if (now !== seen) {
         seen = now;
         reload();
       }
     }
   };
-  timer = setTimeout(poll, POLL_MS).unref();
+  cancel = pollAfter(POLL_MS, poll);
   return {
     reload,
     stop: () => {
-      clearTimeout(timer ?? undefined);
-      timer = null;
+      cancel?.();
+      cancel = null;
     },
   };
 }

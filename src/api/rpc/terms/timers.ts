@@ -1,12 +1,12 @@
 /** Timers on a server's clock. None of them keeps the process alive. */
 import type { Clock, TimerHandle } from "../../../core/ports/clock.ts";
 
-export function every(clock: Clock, millis: number, work: () => void): TimerHandle {
+export function every(clock: Clock, millis: number, work: () => void, kind: "background" | "poll" = "background"): TimerHandle {
   const tick = (): void => {
-    timer = clock.after(millis, tick, "background");
+    timer = clock.after(millis, tick, kind);
     work();
   };
-  let timer = clock.after(millis, tick, "background");
+  let timer = clock.after(millis, tick, kind);
   return { cancel: () => timer.cancel() };
 }
 

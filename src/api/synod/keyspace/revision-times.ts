@@ -65,6 +65,6 @@ export function noteTimes(server: Pick<Server, "life" | "replicaStatus" | "store
     lookedAt = now;
     knownBefore = known;
   };
-  const timer = every(server.clock, everyMs, () => (server.life.phase === "ended" ? timer.cancel() : look()));
+  const timer = every(server.clock, everyMs, () => (server.life.phase === "ended" ? timer.cancel() : look()), "poll");
   return times;
 }

@@ -141,9 +141,7 @@ export class SpaceKeeper {
       this.gone = true;
     }
     if (!this.closed) {
-      this.timer = this.options.clock.after(this.options.pollMs ?? SPACE_POLL_MS, () => {
-        this.looking = this.look();
-      });
+      this.timer = this.options.clock.after(this.options.pollMs ?? SPACE_POLL_MS, () => this.start(), "poll");
     }
   }
 
