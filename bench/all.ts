@@ -57,7 +57,7 @@ const PARTS: readonly Part[] = [
   { name: "rows", marks: TABLES, measure: measureRows },
   { name: "wide", marks: [], measure: measureWide },
   { name: "scenarios", marks: [], measure: playScenarios },
-  printedBy("waits", "restart-restore/main.ts", () => [`--size=${flags.trial ? 0.01 : 1}`]),
+  printedBy("waits", "restart-restore/main.ts", () => (flags.trial ? ["--size=0.01", "--rounds=1"] : ["--size=0.8,8"])),
   printedBy("start", "start/main.ts", () => (flags.trial ? ["--rounds=1"] : [])),
   printedBy("large", "large-store/main.ts", () => [`--size=${flags.trial ? 0.01 : 1}`]),
   printedBy("archive", "archive/speed.ts", () => (flags.trial ? ["--megabytes=1", "--seconds=1"] : ["--megabytes=100", "--seconds=12"])),

@@ -18,7 +18,7 @@ const PROGRAMS = {
     memory: ["bench/memory-limit/main.ts", "the peak of memory under a limit, with large deletes, watchers and slow readers"],
     move: ["test/tools/real/move-pause.ts", "the pause of writes when a mirror moves a cluster"],
     start: ["bench/start/main.ts", "a start, a get and an idle server: the executable beside the last release"],
-    waits: ["bench/restart-restore/main.ts", "a restart with a long log, and a restore"],
+    waits: ["bench/restart-restore/main.ts", "restart, backup, restore and catch-up of a large store"],
     archive: ["bench/archive/speed.ts", "continuous backup"],
     "archive-memory": ["bench/archive/memory.ts", "its memory after a long log, with many parts, and through a large delete"],
     sim: ["bench/simulator/main.ts", "the simulator's speed and coverage"],
