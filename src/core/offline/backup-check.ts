@@ -4,7 +4,7 @@ import { SnapshotFailure, SnapshotNewer } from "../kv/snapshot/snapshot-format.t
 import type { FileSystem } from "../ports/file.ts";
 import { pageBytesFor } from "../server/terms/memory.ts";
 import { StorageFailure } from "../storage/storage-failure.ts";
-import { openBackup, SHORT_VALUE_BYTES } from "./backup-file.ts";
+import { openBackup } from "./backup-file.ts";
 import type { OpenOptions } from "./etcd-snapshot.ts";
 
 /** How far a file was checked: only by its checksums, also by loading it, or also by its state hash. A warning says why not further. */
@@ -37,7 +37,7 @@ export async function checkSaved(fileSystem: FileSystem, path: string, { memoryB
   try {
     const { store, isVerified, warnings } = await openBackup(fileSystem, path, {
       ...options,
-      keptBytesMax: SHORT_VALUE_BYTES,
+      keptBytesMax: "short",
       checkMemory,
     });
     return { depth: isVerified ? "verified" : "loaded", warnings, held: { revision: store.revision, keys: store.stats().keys } };

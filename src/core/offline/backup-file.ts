@@ -34,8 +34,8 @@ export type OpenedBackup = Marks & {
   readonly warnings: readonly string[];
 };
 
-/** For `keptBytesMax`. A shorter value costs more to fetch again than to keep. */
-export const SHORT_VALUE_BYTES = 256;
+/** A shorter value costs more to fetch again than to keep. */
+const SHORT_VALUE_BYTES = 256;
 
 export type BackupOptions = OpenOptions & {
   /** Is told the memory that a backup of Synod has taken so far, and may throw. */
@@ -65,7 +65,8 @@ export async function openBackup(fileSystem: FileSystem, path: string, options: 
     const content = await readFooter(file, path);
     const { meta, chunks } = content;
     const torn = new TornSessions();
-    const restore = Store.rescue({ mend: torn.mend, keptBytesMax: options.keptBytesMax });
+    const keptBytesMax = options.keptBytesMax === "short" ? SHORT_VALUE_BYTES : options.keptBytesMax;
+    const restore = Store.rescue({ mend: torn.mend, keptBytesMax });
     const checkRoom = (): void => options.checkMemory?.(restore.memoryBytes + restore.leaseBytes);
     const store = await loadStore({ chunks: countedChunks(file, path, content, options) }, meta, restore, { checkRoom });
     const [hash, isVerified] = [store.stateHash(), torn.count === 0];

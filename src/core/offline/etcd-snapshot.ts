@@ -16,6 +16,8 @@ const CHECKSUM_BYTES = 32;
 const BLOCK_BYTES = 256 * 1024;
 /** Less is hashed sooner than a thread starts. */
 const THREAD_BYTES_MIN = 96 * 1024 * 1024;
+/** A shorter value costs more to fetch again than to keep, since each takes a read of its own. */
+const SHORT_VALUE_BYTES = 2048;
 
 export const NO_CHECKSUM =
   "The file has no checksum, like the member/snap/db of a stopped etcd. Such a file may be behind etcd's log, and lack the last " +
@@ -25,8 +27,8 @@ export type OpenOptions = {
   readonly onProgress?: (bytesRead: number, bytesInAll: number) => void;
   /** The memory of this machine. A file of etcd's whose store does not fit is refused. */
   readonly memoryBytesMax?: number;
-  /** Longer values are checked, but left in the file: the store then answers no reads. By default it gets all. */
-  readonly keptBytesMax?: number;
+  /** Longer values are checked, but left in the file: the store then answers no reads. "short" suits the format. By default all are kept. */
+  readonly keptBytesMax?: number | "short";
   /** Takes a file of etcd's whose checksum is wrong, or whose history has a gap, with a warning. */
   readonly skipHashCheck?: boolean;
 };
@@ -70,7 +72,7 @@ async function readChecked<T extends Findings>(
   const checking = check();
   const importing = read(bolt, {
     memoryBytesMax: pageBytesFor(storeBytesWithin(memoryBytesMax)),
-    keptBytesMax: options.keptBytesMax,
+    keptBytesMax: options.keptBytesMax === "short" ? SHORT_VALUE_BYTES : options.keptBytesMax,
     onLeaf: () => onProgress(bolt.bytesRead, size),
   });
   // Both end before the file is closed. A wrong checksum is told first, because it explains any other failure.

@@ -15,7 +15,7 @@ import { CLOCK_REVISION_MAX, repeatWarning } from "../server/start/revision-skip
 import { createDirectory, refuseOccupied } from "../storage/directory/new-directory.ts";
 import { StorageFailure } from "../storage/storage-failure.ts";
 import { chunksOfBackup } from "./backup-chunks.ts";
-import { type OpenedBackup, openBackup, SHORT_VALUE_BYTES } from "./backup-file.ts";
+import { type OpenedBackup, openBackup } from "./backup-file.ts";
 import type { OpenOptions } from "./etcd-snapshot.ts";
 import { copySnapshot, firstEntries, type Tools } from "./new-disk.ts";
 
@@ -78,7 +78,7 @@ export async function restore(request: RestoreRequest, tools: Tools & RestoreOpt
 
 /** Like etcdutl, it takes a file of etcd's without a checksum only with `skipHashCheck`. */
 async function openVerified({ file, skipHashCheck = false }: RestoreRequest, tools: Tools & RestoreOptions): Promise<OpenedBackup> {
-  const backup = await openBackup(tools.fileSystem, file, { keptBytesMax: SHORT_VALUE_BYTES, ...tools, skipHashCheck });
+  const backup = await openBackup(tools.fileSystem, file, { keptBytesMax: "short", ...tools, skipHashCheck });
   if (backup.kind === "etcd" && !backup.isVerified && !skipHashCheck) {
     const finding = "it has no checksum, like the member/snap/db of a stopped etcd, and may lack the last writes of etcd's log";
     const remedy = "If etcd can still run, use `etcdctl snapshot save`. Otherwise add --skip-hash-check.";

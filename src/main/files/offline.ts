@@ -1,7 +1,7 @@
 /** Connects the work of core/offline to this machine's files and randomness, for the command line. It must never start a server. */
 
 import { hash64, lowWord } from "../../base/hash64.ts";
-import { aboutBackup, type OpenedBackup, openBackup, SHORT_VALUE_BYTES } from "../../core/offline/backup-file.ts";
+import { aboutBackup, type OpenedBackup, openBackup } from "../../core/offline/backup-file.ts";
 import { type OpenOptions, type SnapshotStatus, statusOfEtcdSnapshot } from "../../core/offline/etcd-snapshot.ts";
 import { prepareRecovery, type Recovery } from "../../core/offline/forced-recovery.ts";
 import type { Tools } from "../../core/offline/new-disk.ts";
@@ -27,7 +27,7 @@ export function loadBackup(path: string, options: Watching & OpenOptions): Promi
 
 /** The same without its long values: the store only counts. */
 export function verifyBackup(path: string, options: Watching & OpenOptions): Promise<OpenedBackup> {
-  return loadBackup(path, { ...options, keptBytesMax: SHORT_VALUE_BYTES });
+  return loadBackup(path, { ...options, keptBytesMax: "short" });
 }
 
 /** The status of a file in etcd's format. A backup of Synod is loaded, and its hash is half of the state hash. */
@@ -38,7 +38,7 @@ export function inspectSnapshot(path: string, options: Watching & OpenOptions): 
     if (status !== undefined) {
       return status;
     }
-    const { store, hash, meta, bytes, warnings } = await openBackup(fileSystem, path, { ...limited, keptBytesMax: SHORT_VALUE_BYTES });
+    const { store, hash, meta, bytes, warnings } = await openBackup(fileSystem, path, { ...limited, keptBytesMax: "short" });
     const { revision, keys } = store.stats();
     return { hash: lowWord(hash64(hash)) >>> 0, revision, keys, bytes: meta?.bytes ?? bytes, version: "", warnings };
   });
