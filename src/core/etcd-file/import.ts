@@ -43,8 +43,8 @@ export type ImportOptions = {
   readonly memoryBytesMax: number;
   /** Longer values are left in the file (`left-values.ts`). */
   readonly keptBytesMax?: number | undefined;
-  /** Called after some leaves of the history. */
-  readonly onLeaf: () => void;
+  /** Called after some leaves of the history, with their entries. */
+  readonly onLeaf: (entries: readonly LeafEntry[]) => void;
 };
 
 /** What a file tells about the revisions that may follow its own. */
@@ -188,7 +188,7 @@ async function loadHistory(
       const remedy = "Use a machine with more memory. If much of the file is history, compact etcd and save a new snapshot.";
       throw new EtcdFileRefused(`its data need more than the ${formatBytes(memoryBytesMax)} of memory that a store can have here`, remedy);
     }
-    onLeaf();
+    onLeaf(entries);
   }
   return { lastRevision: last.revision, lastWrite, missingRevision };
 }

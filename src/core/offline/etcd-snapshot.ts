@@ -4,7 +4,7 @@ import { sha256 } from "../../base/native.ts";
 import { formatBytes } from "../../base/quantities.ts";
 import { BoltReader, isBolt } from "../etcd-file/bolt-reader.ts";
 import { type Findings, type Imported, type ImportOptions, importStore, storageVersionOf, surveyStore } from "../etcd-file/import.ts";
-import { statusHashOf } from "../etcd-file/status-hash.ts";
+import { withStatusHash } from "../etcd-file/status-hash.ts";
 import { QUOTA_BYTES_DEFAULT } from "../kv/limits.ts";
 import type { File, FileSystem } from "../ports/file.ts";
 import { dataBytesWithin, pageBytesFor, storeBytesWithin } from "../server/terms/memory.ts";
@@ -111,11 +111,19 @@ export async function statusOfEtcdSnapshot(
   if (!(await isBolt((position, length) => file.read(position, length)))) {
     return undefined;
   }
-  const { revision, keys, warnings } = await readChecked(file, options, surveyStore);
   // A reader gives each page only once.
   const open = async (): Promise<BoltReader> => BoltReader.open((position, length) => file.read(position, length), await file.size());
+  const survey = async (bolt: BoltReader, given: ImportOptions) =>
+    withStatusHash(await open(), (add) => {
+      const onLeaf: ImportOptions["onLeaf"] = (entries) => {
+        add(entries);
+        given.onLeaf(entries);
+      };
+      return surveyStore(bolt, { ...given, onLeaf });
+    });
+  const { hash, revision, keys, warnings } = await readChecked(file, options, survey);
   const bolt = await open();
-  return { hash: await statusHashOf(bolt), revision, keys, bytes: bolt.bytes, version: await storageVersionOf(await open()), warnings };
+  return { hash, revision, keys, bytes: bolt.bytes, version: await storageVersionOf(bolt), warnings };
 }
 
 async function sha256Of(file: File, end: number): Promise<Uint8Array> {
