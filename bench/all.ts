@@ -25,6 +25,7 @@ import { type Played, scenarioTable } from "./throughput/scenarios.ts";
 const TRIAL: Pace = {
   ...FULL,
   rounds: 1,
+  settleMs: 0,
   clusterWarmUpMs: 500,
   firstWarmUpMs: 200,
   measureMs: 300,

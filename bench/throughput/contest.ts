@@ -21,6 +21,11 @@ import type { Row } from "./rows.ts";
 /** The number of rounds, and their durations in milliseconds. */
 export type Pace = {
   readonly rounds: number;
+  /**
+   * How long a shared cluster is idle at first. A server shrinks its heap in its first quiet seconds, which drops some compiled code.
+   * That must not come after the warm-up of one cluster, and before that of another.
+   */
+  readonly settleMs: number;
   /** Once for each shared cluster, under mixed loads: until its code is compiled. */
   readonly clusterWarmUpMs: number;
   /** Before the first turn of a row, under that row's load. */
@@ -49,7 +54,10 @@ export type Measured = { readonly figures: ReadonlyArray<readonly Figures[]>; re
 /** The running servers of a system. */
 type Cluster = { readonly system: System; readonly protocol: Protocol; readonly servers: Servers };
 
+type UntimedJob = Omit<Job, "measureMs">;
+
 const ATTEMPTS_MAX = 3;
+const WARM_UP_TURN_MS = 1000;
 /** A machine's speed changes from second to second. Turns this short let all systems of a round meet the same changes. */
 const SHORT_TURN_MS = 300;
 /** Before each turn. etcd commits its database up to 100 ms after a write, so a turn inherits as much of that work as it leaves. */
@@ -154,40 +162,34 @@ export class Contest {
     this.warm = [];
   }
 
+  private async startWarm(row: Row, systems: readonly System[]): Promise<void> {
+    this.warm = await startAll(row, systems);
+    await sleep(this.pace.settleMs);
+  }
+
   private async loads(row: Row, systems: readonly System[]): Promise<Measured> {
     if (this.warm.length === 0) {
-      this.warm = await startAll(row, systems);
-      for (const cluster of this.warm) {
-        await this.again("warming up", () => this.warmUp(cluster, this.pace.clusterWarmUpMs));
-      }
+      await this.startWarm(row, systems);
+      await this.warmUp(this.warm, this.pace.clusterWarmUpMs);
     }
     await Promise.all(this.warm.map(({ servers }) => empty(servers)));
-    for (const cluster of this.warm) {
-      await this.again(`${row.name}, warming up`, async () => {
-        await this.writeKeys(row, cluster);
-        const view = await viewOf(cluster.servers);
-        const measureMs = shareOf(cluster) * this.pace.firstWarmUpMs;
-        await this.run({ ...jobOf(row, cluster, view), measureMs });
-      });
-    }
+    const { keys, valueBytes } = row.load;
+    await this.loadAll(this.warm, 0, (cluster, view) => ({ ...baseJob(cluster, view), ...MIXED, keys, valueBytes }));
+    await this.loadAll(this.warm, this.pace.firstWarmUpMs, (cluster, view) => jobOf(row, cluster, view));
     return { figures: await this.loadRounds(row) };
   }
 
   /** The clusters are warmed by the row's mix with one call in flight at each server, so that batches are small. */
   private async production(row: Row, systems: readonly System[]): Promise<Measured> {
     const { everyMs: _, ...unpaced } = row.load;
-    const run = async (cluster: Cluster, load: Row["load"], millis: number): Promise<void> => {
-      const view = await viewOf(cluster.servers);
-      await this.run({ ...baseJob(cluster, view), ...load, ports: portsOf(row, view), measureMs: shareOf(cluster) * millis });
-    };
+    const run = (load: Row["load"], millis: number): Promise<void> =>
+      this.loadAll(this.warm, millis, (cluster, view) => jobOf({ ...row, load }, cluster, view));
     if (this.warm.length === 0) {
-      this.warm = await startAll(row, systems);
-      for (const cluster of this.warm) {
-        await this.again("filling", () => run(cluster, { ...unpaced, streams: 16 }, 0));
-        await this.again("warming up", () => run(cluster, { ...unpaced, streams: 1 }, this.pace.clusterWarmUpMs));
-      }
+      await this.startWarm(row, systems);
+      await run({ ...unpaced, streams: 16 }, 0);
+      await run({ ...unpaced, streams: 1 }, this.pace.clusterWarmUpMs);
     }
-    await Promise.all(this.warm.map((cluster) => this.again(row.name, () => run(cluster, row.load, this.pace.firstWarmUpMs))));
+    await run(row.load, this.pace.firstWarmUpMs);
     const figures = await this.loadRounds(row);
     return row.load.everyMs === undefined ? { figures } : { figures, counts: await this.countCalls(row) };
   }
@@ -203,19 +205,28 @@ export class Contest {
     return counts;
   }
 
-  /** Writes every key of the row once. */
-  private async writeKeys({ load: { keys, valueBytes } }: Row, cluster: Cluster): Promise<void> {
-    await this.run({ ...baseJob(cluster, await viewOf(cluster.servers)), ...MIXED, keys, valueBytes, measureMs: 0 });
+  /** Gives the runtime time to compile the servers' code: many calls at once, then one at a time, at the coordinator and at a follower. */
+  private async warmUp(clusters: readonly Cluster[], millis: number): Promise<void> {
+    const many = (cluster: Cluster, view: View): UntimedJob => ({
+      ...baseJob(cluster, view),
+      ...MIXED,
+      ports: view.servers.slice(0, 2).map((server) => server.port),
+    });
+    await this.loadAll(clusters, 0, many);
+    await this.loadAll(clusters, (1 - LONE_SHARE) * millis, many);
+    await this.loadAll(clusters, LONE_SHARE * millis, (...side) => ({ ...many(...side), connections: 2, streams: 1, putShare: 0.8 }));
   }
 
-  /** Gives the runtime time to compile the servers' code: many calls at once, then one at a time, at the coordinator and at a follower. */
-  private async warmUp(cluster: Cluster, millis: number): Promise<void> {
-    const view = await viewOf(cluster.servers);
-    const job = { ...baseJob(cluster, view), ...MIXED, ports: view.servers.slice(0, 2).map((server) => server.port) };
-    const total = shareOf(cluster) * millis;
-    await this.run({ ...job, measureMs: 0 });
-    await this.run({ ...job, measureMs: (1 - LONE_SHARE) * total });
-    await this.run({ ...job, connections: 2, streams: 1, putShare: 0.8, measureMs: LONE_SHARE * total });
+  /** A load that is not measured. It comes in turns too, so that the clusters grow equally warm. With 0 ms it writes each key once. */
+  private async loadAll(clusters: readonly Cluster[], millis: number, jobFor: (cluster: Cluster, view: View) => UntimedJob): Promise<void> {
+    const turnCount = Math.max(1, Math.ceil(millis / WARM_UP_TURN_MS));
+    const timed = async (cluster: Cluster): Promise<Job> => ({
+      ...jobFor(cluster, await viewOf(cluster.servers)),
+      measureMs: (shareOf(cluster) * millis) / turnCount,
+    });
+    await this.again("warming up", async () => {
+      await this.runInTurns(await Promise.all(clusters.map(timed)), randomTurns(this.prng, clusters.length, turnCount));
+    });
   }
 
   private async loadRounds(row: Row): Promise<Figures[][]> {
@@ -252,7 +263,7 @@ export class Contest {
   }
 
   private async disturb(row: Row, cluster: Cluster): Promise<Figures> {
-    await this.again(`${row.name}, warming up`, () => this.warmUp(cluster, this.pace.firstWarmUpMs));
+    await this.warmUp([cluster], this.pace.firstWarmUpMs);
     const before = await viewOf(cluster.servers);
     const coordinator = await cluster.servers.leader();
     cluster.servers.cluster.server(coordinator).mayEnd(true);
@@ -383,7 +394,7 @@ function baseJob(cluster: Cluster, view: View): Pick<Job, "name" | "api" | "isEn
   };
 }
 
-function jobOf(row: Row, cluster: Cluster, view: View): Omit<Job, "measureMs"> {
+function jobOf(row: Row, cluster: Cluster, view: View): UntimedJob {
   return { ...baseJob(cluster, view), ...row.load, ports: portsOf(row, view) };
 }
 

@@ -8,6 +8,7 @@ import type { Row } from "./rows.ts";
 
 export const FULL: Pace = {
   rounds: 5,
+  settleMs: 6000,
   clusterWarmUpMs: 20_000,
   firstWarmUpMs: 2000,
   seed: randomInt(1e6),

@@ -9,7 +9,16 @@ import { pickRows } from "../../../bench/throughput/rows.ts";
 import { ROOT } from "../../support/processes.ts";
 
 const LACKS_SS = spawnSync("ss", ["--version"]).status !== 0 && "needs Linux, and ss of iproute2";
-const PACE = { ...FULL, rounds: 1, clusterWarmUpMs: 100, firstWarmUpMs: 100, productionMs: 900, pacedCallsMin: 0, countMs: 1000 };
+const PACE = {
+  ...FULL,
+  rounds: 1,
+  settleMs: 0,
+  clusterWarmUpMs: 100,
+  firstWarmUpMs: 100,
+  productionMs: 900,
+  pacedCallsMin: 0,
+  countMs: 1000,
+};
 const SERVERS = 3;
 
 test("a round of several turns is measured, and each call is counted", { skip: LACKS_SS }, async () => {
