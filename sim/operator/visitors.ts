@@ -2,10 +2,12 @@
  * The users and the monitoring of an operator's cluster. One visitor stays with each machine, member or not, and puts, reads, watches and
  * probes there. Each answer is held to the manual.
  */
+
 import { flawOf, PROBES } from "../../src/api/etcd/probes.ts";
 import { KV, type ResponseHeader, Watch } from "../../src/api/gen/etcd/rpc_pb.ts";
 import { nextChance, nextInt, type Prng, splitPrng } from "../../src/base/prng.ts";
 import { utf8Decode, utf8Encode } from "../../src/base/utf8.ts";
+import { NOTE_BYTES } from "../../src/core/kv/versions/left-values.ts";
 import type { Server } from "../../src/core/server/server.ts";
 import type { Operation } from "../../src/linearizability/operation.ts";
 import { ApiClient, type Result } from "../api/client.ts";
@@ -84,7 +86,9 @@ export class Visitors {
   }
 
   async put(server: number, key: string): Promise<Result<unknown>> {
-    const input = { op: "put", value: `v${++this.values}` } as const;
+    const number = ++this.values;
+    // Every second value is long enough for a restore to leave it in the file.
+    const input = { op: "put", value: `v${number}`.padEnd(number % 2 === 0 ? 2 * NOTE_BYTES : 0, ".") } as const;
     const asked = this.ask(server, { revision: this.history.revision + 1, why: "the next put had to get at least" });
     this.cluster.monitor.tell((observer) => observer.asked?.(asked.at, server, server, key, input));
     const request = { key: utf8Encode(key), value: utf8Encode(input.value) };
