@@ -43,25 +43,30 @@ function startMachine(): Machine<Mix> | null {
 }
 
 function mixProgram(): Program {
-  // Three parameters, one more i32, and six vectors: the scrambled words of each lane, and the factors.
-  const [high, low, end, at, forHigh, forLow, firstFactor] = [0, 1, 2, 3, 4, 5, 6];
+  // Three parameters, one more i32, and five vectors: the words being scrambled, and the factors.
+  const [high, low, end, at, words, firstFactor] = [0, 1, 2, 3, 4, 5];
+  // The scrambled words of each lane go through memory, behind the window. That is faster than picking them from a vector.
+  const [forHigh, forLow] = [WINDOW_BYTES, WINDOW_BYTES + STEP_BYTES];
   const factors = [0xcc9e2d51, 0x1b873593, 0x239b961b, 0xab0e9789].flatMap((one, i) => set(firstFactor + i, i32x4.splat(constant(one))));
   const scramble = (into: number, factor: number, bits: number): Code => [
-    ...set(into, i32x4.mul(i32x4.load(get(at)), get(factor))),
-    ...set(into, i32x4.or(i32x4.shl(get(into), constant(bits)), i32x4.shrU(get(into), constant(32 - bits)))),
-    ...set(into, i32x4.mul(get(into), get(factor + 1))),
+    ...set(words, i32x4.mul(i32x4.load(get(at)), get(factor))),
+    ...set(words, i32x4.or(i32x4.shl(get(words), constant(bits)), i32x4.shrU(get(words), constant(32 - bits)))),
+    ...i32x4.store(constant(into), 0, i32x4.mul(get(words), get(factor + 1))),
   ];
-  const stir = (lane: number, word: Code, bits: number, addend: number): Code =>
-    i32.add(i32.mul(i32.rotl(i32.xor(get(lane), word), constant(bits)), constant(5)), constant(addend));
+  // Each word waits for the one before it. So times 5 is a shift and an addition, which end sooner than a multiplication.
+  const stir = (lane: number, word: Code, bits: number, addend: Code): Code => [
+    ...set(lane, i32.rotl(i32.xor(get(lane), word), constant(bits))),
+    ...set(lane, i32.add(i32.add(get(lane), addend), i32.shl(get(lane), constant(2)))),
+  ];
   const step = [
     ...scramble(forHigh, firstFactor, 15),
     ...scramble(forLow, firstFactor + 2, 16),
-    ...[0, 1, 2, 3].flatMap((i) => [
-      ...set(high, stir(high, i32x4.lane(get(forHigh), i), 13, 0xe6546b64)),
-      ...set(low, i32.add(stir(low, i32x4.lane(get(forLow), i), 17, 0x561ccd1b), get(high))),
+    ...[0, 4, 8, 12].flatMap((offset) => [
+      ...stir(high, i32.load(constant(forHigh + offset)), 13, constant(0xe6546b64)),
+      ...stir(low, i32.load(constant(forLow + offset)), 17, i32.add(get(high), constant(0x561ccd1b))),
     ]),
     ...set(at, i32.add(get(at), constant(STEP_BYTES))),
   ];
   const body = [...factors, ...doWhile(step, i32.ltU(get(at), get(end))), ...get(high), ...get(low)];
-  return { parameters: 3, results: 2, words: 1, vectors: 6, body };
+  return { parameters: 3, results: 2, words: 1, vectors: 5, body };
 }

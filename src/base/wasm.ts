@@ -37,7 +37,14 @@ export const doWhile = (body: Code, condition: Code): Code => [0x03, 0x40, ...bo
 const short = (value: number): Code => [(value & 0x7f) | 0x80, value >> 7];
 const sized = (code: Code): Code => [...short(code.length), ...code];
 
-export const i32 = { add: operator(0x6a), mul: operator(0x6c), xor: operator(0x73), rotl: operator(0x77), ltU: operator(0x49) };
+export const i32 = {
+  load: operator(0x28, 0, 0),
+  add: operator(0x6a),
+  xor: operator(0x73),
+  shl: operator(0x74),
+  rotl: operator(0x77),
+  ltU: operator(0x49),
+};
 export const i32x4 = {
   load: (address: Code, offset = 0): Code => [...address, 0xfd, 0x00, 0, ...short(offset)],
   store: (address: Code, offset: number, vector: Code): Code => [...address, ...vector, 0xfd, 0x0b, 0, ...short(offset)],
@@ -47,7 +54,6 @@ export const i32x4 = {
   shl: operator(0xfd, 0xab, 0x01),
   shrU: operator(0xfd, 0xad, 0x01),
   mul: operator(0xfd, 0xb5, 0x01),
-  lane: (vector: Code, lane: number): Code => [...vector, 0xfd, 0x1b, lane],
 };
 
 /** Null under `node --jitless`, on a processor without vectors, or under a limit on address space. */
