@@ -6,7 +6,7 @@ import { LEVEL_MAX } from "../../base/levels.ts";
 import { nextInt, seedPrng } from "../../base/prng.ts";
 import { SLOW } from "../../base/testing/run-settings.ts";
 import type { SessionId } from "./model.ts";
-import { BATCH_VERSION, BatchBuilder, BatchCursor } from "./operations/batch.ts";
+import { BATCH_VERSION, BatchBuilder, BatchCursor, withHeadroom } from "./operations/batch.ts";
 import { checkBatch, decodeCommand, encodeCommand, encodePlainPut } from "./operations/command.ts";
 import { decodeReply, encodeReply } from "./operations/reply.ts";
 import { Store } from "./store.ts";
@@ -98,6 +98,27 @@ test("batches: groups, counts and the bound on their size", () => {
     [1, 10, 0],
     [0, Number.MAX_SAFE_INTEGER - 1, 0],
   ]);
+});
+
+test("a lone command with headroom becomes its batch without a copy, but only once", () => {
+  const plain = encodePlainPut(bytes("k"), new Uint8Array(20_000).fill(7));
+  const batchOf = (seq: number, ...commands: readonly Uint8Array[]): Uint8Array => {
+    const builder = new BatchBuilder();
+    for (const [at, command] of commands.entries()) {
+      builder.add(seq as SessionId, seq + at, seq, command);
+    }
+    return builder.finish();
+  };
+  for (const seq of [1, 300, Number.MAX_SAFE_INTEGER - 2]) {
+    const command = withHeadroom(plain.length);
+    command.set(plain);
+    const [shared, lone, repeated] = [batchOf(seq, command, plain), batchOf(seq, command), batchOf(2, command)];
+    assert.deepEqual([shared, lone, repeated], [batchOf(seq, plain, plain), batchOf(seq, plain), batchOf(2, plain)]);
+    assert.deepEqual(
+      [shared, lone, repeated].map(({ buffer }) => buffer === command.buffer),
+      [false, true, false],
+    );
+  }
 });
 
 test("a batch that is cut, of another version, or not a batch is malformed", SLOW, () => {

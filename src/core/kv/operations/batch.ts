@@ -23,6 +23,18 @@ const COMMAND_BYTES_MAX = 0x0fff_ffff;
 
 type Group = { readonly session: SessionId; readonly firstSeq: number; firstUnacked: number; count: number };
 
+/** The most bytes before the first command of a payload. */
+const HEAD_BYTES_MAX = 1 + GROUP_BYTES_MAX + LENGTH_BYTES_MAX;
+/** Commands from `withHeadroom` whose room no batch has used. A payload never changes, so a repeated command is copied. */
+const unusedHeadroom = new WeakSet<Uint8Array>();
+
+/** Uninitialised bytes for a large command, behind room for the head of a batch. A batch of this command alone then needs no copy. */
+export function withHeadroom(length: number): Uint8Array {
+  const command = uncleared(HEAD_BYTES_MAX + length).subarray(HEAD_BYTES_MAX);
+  unusedHeadroom.add(command);
+  return command;
+}
+
 /** Collects commands in the order in which they will be applied; `finish` makes the payload and begins anew. */
 export class BatchBuilder {
   private groups: Group[] = [];
@@ -62,17 +74,24 @@ export class BatchBuilder {
     this.bytes += command.length + LENGTH_BYTES_MAX;
   }
 
-  /** The payload of what was added, in a buffer of its own; the builder is empty afterwards. */
+  /** The payload of what was added, in a buffer that no other payload shares; the builder is empty afterwards. */
   finish(): Uint8Array {
+    const first = this.commands[0] as Uint8Array;
+    const isInPlace = this.count === 1 && unusedHeadroom.delete(first);
+    const payload = isInPlace ? prependHead(this.groups[0] as Group, first) : this.join();
+    this.groups = [];
+    this.commands = [];
+    this.bytes = 1;
+    return payload;
+  }
+
+  private join(): Uint8Array {
     const payload = uncleared(this.bytes);
     payload[0] = BATCH_VERSION;
     let at = 1;
     let next = 0;
     for (const group of this.groups) {
-      at = putVarint(payload, at, group.session);
-      at = putVarint(payload, at, group.firstSeq);
-      at = putVarint(payload, at, group.firstUnacked);
-      at = putVarint(payload, at, group.count);
+      at = putGroup(payload, at, group);
       for (const end = next + group.count; next < end; next++) {
         const command = this.commands[next] as Uint8Array;
         at = putVarint(payload, at, command.length);
@@ -80,11 +99,24 @@ export class BatchBuilder {
         at += command.length;
       }
     }
-    this.groups = [];
-    this.commands = [];
-    this.bytes = 1;
     return payload.subarray(0, at);
   }
+}
+
+/** The payload of a lone command, made in its headroom. */
+function prependHead(group: Group, command: Uint8Array): Uint8Array {
+  const whole = new Uint8Array(command.buffer);
+  whole[0] = BATCH_VERSION;
+  const headBytes = putVarint(whole, putGroup(whole, 1, group), command.length);
+  const from = HEAD_BYTES_MAX - headBytes;
+  return whole.copyWithin(from, 0, headBytes).subarray(from);
+}
+
+function putGroup(bytes: Uint8Array, from: number, { session, firstSeq, firstUnacked, count }: Group): number {
+  let at = putVarint(bytes, from, session);
+  at = putVarint(bytes, at, firstSeq);
+  at = putVarint(bytes, at, firstUnacked);
+  return putVarint(bytes, at, count);
 }
 
 function putVarint(bytes: Uint8Array, from: number, value: number): number {

@@ -2,7 +2,7 @@
  * Room for commands and keys that live for a few milliseconds: many in one buffer, because an array of its own for each costs more than
  * filling it. A view keeps its whole buffer alive, so what is to stay longer must be copied.
  */
-import { uncleared } from "../../../base/native.ts";
+import { withHeadroom } from "../../kv/operations/batch.ts";
 
 /** Size of one buffer; a piece above a quarter of it gets an array of its own. */
 export const ARENA_BYTES = 64 * 1024;
@@ -14,7 +14,7 @@ export class Arena {
   /** Returns `length` uninitialised bytes for the caller alone to fill. */
   readonly take = (length: number): Uint8Array => {
     if (length > ARENA_BYTES / 4) {
-      return uncleared(length);
+      return withHeadroom(length);
     }
     if (this.used + length > ARENA_BYTES) {
       this.buffer = new Uint8Array(ARENA_BYTES);
