@@ -174,6 +174,15 @@ function flawOfChain(chain: Chain, trust: Trust): HandshakeProblem | undefined {
 
 /** The rules for every certificate of a chain. */
 function flawOf(certificate: X509Certificate, use: Trust["use"]): HandshakeProblem | undefined {
+  const uses = usesOf(certificate);
+  if ("text" in uses) {
+    return uses;
+  }
+  return uses.includes(USES[use]) || uses.includes(ANY_USE) ? flawOfDates(certificate) : certificateFlaw("INVALID_PURPOSE");
+}
+
+/** The extended key usages of a certificate, or why its key or its extensions rule out every use. */
+const usesOf = onceEach((certificate): readonly string[] | HandshakeProblem => {
   const fields = fieldsOf(certificate);
   const { asymmetricKeyType, asymmetricKeyDetails } = certificate.publicKey;
   const keyKind = asymmetricKeyDetails?.namedCurve ?? asymmetricKeyType ?? "unknown";
@@ -195,11 +204,8 @@ function flawOf(certificate: X509Certificate, use: Trust["use"]): HandshakeProbl
   if (uses.some(({ tag }) => tag !== OBJECT_ID)) {
     return MALFORMED;
   }
-  const isForUse =
-    !fields.extensions.has(EXTENSION.extendedKeyUsage) ||
-    uses.some(({ content }) => [USES[use], ANY_USE].includes(content.toString("hex")));
-  return isForUse ? flawOfDates(certificate) : certificateFlaw("INVALID_PURPOSE");
-}
+  return fields.extensions.has(EXTENSION.extendedKeyUsage) ? uses.map(({ content }) => content.toString("hex")) : [ANY_USE];
+});
 
 function flawOfDates({ validFrom, validTo }: X509Certificate): HandshakeProblem | undefined {
   if (Date.now() >= Date.parse(validFrom)) {
