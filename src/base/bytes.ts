@@ -55,10 +55,13 @@ export class ByteWriter {
   private from = 0;
   private at = 0;
   private end: number;
+  private readonly allocate: (length: number) => Uint8Array;
 
-  constructor(capacity: number = INITIAL_CAPACITY) {
+  /** `allocate` makes the arrays of a writer that is too large for a slab. */
+  constructor(capacity: number = INITIAL_CAPACITY, allocate: (length: number) => Uint8Array = uncleared) {
+    this.allocate = allocate;
     if (capacity > SLAB_PIECE_MAX) {
-      this.buffer = uncleared(capacity);
+      this.buffer = allocate(capacity);
       this.end = capacity;
       return;
     }
@@ -209,7 +212,7 @@ export class ByteWriter {
 
   private grow(needed: number): void {
     const { length } = this;
-    const larger = uncleared(Math.max(needed + (needed >>> 6), (this.end - this.from) * 2)); // short fields often follow a long one
+    const larger = this.allocate(Math.max(needed + (needed >>> 6), (this.end - this.from) * 2)); // short fields often follow a long one
     larger.set(this.buffer.subarray(this.from, this.at));
     this.buffer = larger;
     this.from = 0;

@@ -75,4 +75,6 @@ export interface FileSystem {
   freeBytes(path: string): Promise<number>;
   /** Excludes every other process from `directory`, which exists. A lock left by a dead process is ignored. */
   lock(directory: string): Promise<DirectoryLock>;
+  /** Returns `length` zeros, in memory from which durable writes of whole blocks are cheapest. Absent if any memory is as good. */
+  readonly allocate?: ((length: number) => Uint8Array) | undefined;
 }

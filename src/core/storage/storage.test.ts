@@ -304,7 +304,7 @@ test("a full disk: space is low before it hurts, the ballast gives a segment, th
 });
 
 test("a share of the disk that is used up is a full disk: what is made ahead of need is not made, and nothing ends", async () => {
-  for (const kind of ["create", "write", "sync"] as const) {
+  for (const kind of ["create", "write"] as const) {
     let denied = true;
     const disk = new TestDisk();
     disk.refuse = (boundary, path) => (denied && boundary === kind && /ballast|wal-0*[3-9]/.test(path) ? "EDQUOT" : null);

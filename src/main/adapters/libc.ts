@@ -32,6 +32,15 @@ export function keepOpenAcrossExec(descriptor: number): void {
   closeSync(copy);
 }
 
+/** Where `buffer` lies in memory; undefined if this Node.js runs without `node:ffi`, or does not permit it. */
+export function addressOf(buffer: ArrayBuffer): bigint | undefined {
+  try {
+    return loadFfi().getRawPointer(buffer);
+  } catch {
+    return undefined;
+  }
+}
+
 /** A function of the C library that returns an `int`, which is -1 if it has failed. */
 function bind(name: string, ...types: ReadonlyArray<"i32" | "u32" | "buffer">): Call {
   const ffi = loadFfi();

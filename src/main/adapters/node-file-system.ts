@@ -8,12 +8,13 @@ import { dirname } from "node:path";
 import { performance } from "node:perf_hooks";
 import { returnable } from "../../base/native.ts";
 import type { DirectoryLock, File, FileSystem, OpenOptions } from "../../core/ports/file.ts";
+import { alignedBytes, isAligned } from "./aligned-memory.ts";
 import { FlushPace } from "./flush-pace.ts";
 import { lockDirectory } from "./node-directory-lock.ts";
 import { startThread } from "./own-programs.ts";
 import type { Sha256Job } from "./sha256-worker.ts";
 
-const { O_RDONLY, O_RDWR, O_CREAT, O_EXCL, O_DSYNC } = fs.constants;
+const { O_RDONLY, O_RDWR, O_CREAT, O_EXCL, O_DSYNC, O_DIRECT } = fs.constants;
 /** Only the server's user may read the files, which hold clients' data and the secrets of their sessions. */
 const FILE_MODE = 0o600;
 export const DIRECTORY_MODE = 0o700;
@@ -28,7 +29,8 @@ const SYNCS_ON_WRITE = process.platform === "linux";
 const BLOCKING_MS_MAX = 5;
 
 export class NodeFileSystem implements FileSystem {
-  /** The pace of durable writes, which are the log's and run one at a time. */
+  readonly allocate = alignedBytes;
+  /** The pace of durable writes, which are the log's. */
   private readonly pace: FlushPace;
 
   constructor(pace = new FlushPace()) {
@@ -59,7 +61,11 @@ export class NodeFileSystem implements FileSystem {
     if (mode === "read" && mayBlock === true) {
       return new BlockingFile(handle, false);
     }
-    return sync && SYNCS_ON_WRITE ? new LogFile(handle, this.pace) : new NodeFile(handle, sync);
+    if (sync && SYNCS_ON_WRITE) {
+      const direct = await open(path, O_RDWR | O_DSYNC | O_DIRECT).catch(() => undefined); // not every file system has it
+      return new LogFile(handle, direct, this.pace);
+    }
+    return new NodeFile(handle, sync);
   }
 
   async rename(from: string, to: string): Promise<void> {
@@ -181,45 +187,69 @@ class BlockingFile extends NodeFile {
   }
 }
 
-/** A file of the log. Its writes are on disk when they return, and run on the main thread if the disk is quick. */
+/**
+ * A file of the log. Its writes are on disk when they return, and run on the main thread if the disk is quick. Aligned ones bypass the
+ * page cache, which halves their cost: the log is seldom read. Linux keeps the cache consistent with them.
+ */
 class LogFile extends NodeFile {
   private readonly pace: FlushPace;
+  /** The same file with O_DIRECT. */
+  private direct: number | undefined;
+  /** The file system has refused a direct write, because it needs a larger alignment. */
+  private isDirectRefused = false;
 
-  constructor(descriptor: number, pace: FlushPace) {
+  constructor(descriptor: number, direct: number | undefined, pace: FlushPace) {
     super(descriptor, false);
+    this.direct = direct;
     this.pace = pace;
   }
 
   override write(position: number, bytes: Uint8Array, done: (error: Error | null) => void): void {
+    const direct = !this.isDirectRefused && isAligned(bytes, position) ? this.direct : undefined;
+    const descriptor = direct ?? this.descriptor;
+    const onWritten: OnWritten = (error, written) => {
+      if (direct !== undefined && error?.code === "EINVAL") {
+        this.isDirectRefused = true;
+        this.write(position, bytes, done);
+      } else if (error === null && written < bytes.length) {
+        this.write(position + written, bytes.subarray(written), done);
+      } else {
+        done(error);
+      }
+    };
     if (this.pace.allows(bytes.length)) {
       // The write runs after this turn's messages have left: their microtasks were queued earlier.
-      queueMicrotask(() => this.writeNow(position, bytes, done));
+      queueMicrotask(() => this.writeNow(descriptor, position, bytes, onWritten));
       return;
     }
     const from = performance.now();
-    super.write(position, bytes, (error) => {
+    fs.write(descriptor, bytes, 0, bytes.length, position, (error, written) => {
       this.pace.note(performance.now() - from);
-      done(error);
+      onWritten(error, written);
     });
   }
 
-  private writeNow(position: number, bytes: Uint8Array, done: (error: Error | null) => void): void {
+  override async close(): Promise<void> {
+    const { direct } = this;
+    this.direct = undefined;
+    await Promise.all([super.close(), direct !== undefined && settled((done) => fs.close(direct, done))]);
+  }
+
+  private writeNow(descriptor: number, position: number, bytes: Uint8Array, onWritten: OnWritten): void {
     const from = performance.now();
     let written: number;
     try {
-      written = fs.writeSync(this.descriptor, bytes, 0, bytes.length, position);
+      written = fs.writeSync(descriptor, bytes, 0, bytes.length, position);
     } catch (error) {
-      done(error as Error);
+      onWritten(error as Error, 0);
       return;
     }
     this.pace.note(performance.now() - from);
-    if (written < bytes.length) {
-      this.write(position + written, bytes.subarray(written), done);
-    } else {
-      done(null);
-    }
+    onWritten(null, written);
   }
 }
+
+type OnWritten = (error: NodeJS.ErrnoException | null, written: number) => void;
 
 async function isMissing(path: string): Promise<boolean> {
   return await fsPromises.stat(path).then(

@@ -8,9 +8,11 @@ import type { DirectoryLock, File, FileSystem, OpenOptions } from "../../core/po
 export class SlowDisk implements FileSystem {
   /** How much longer each sync takes. Milliseconds. */
   delayMs = 0;
+  readonly allocate: FileSystem["allocate"];
   private readonly inner: FileSystem;
 
   constructor(inner: FileSystem) {
+    this.allocate = inner.allocate;
     this.inner = inner;
   }
 

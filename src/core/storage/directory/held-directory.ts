@@ -59,6 +59,7 @@ export function whileHeld({ fileSystem, directory, lock: { isHeld }, isExcused }
     remove: (path) => checked(() => fileSystem.remove(path)),
     syncDirectory: (path) => fileSystem.syncDirectory(path).then(check),
     freeBytes: (path) => checked(() => fileSystem.freeBytes(path)),
+    allocate: fileSystem.allocate,
     // The holder has this directory already.
     lock: async (path) => (path === directory ? { release: async () => {} } : fileSystem.lock(path)),
   };

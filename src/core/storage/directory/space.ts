@@ -37,6 +37,8 @@ export class SpaceKeeper {
   private timer: TimerHandle | null = null;
   private looking: Promise<void> = Promise.resolve();
   private closed = false;
+  /** As many as the largest slice so far. */
+  private zeros: Uint8Array = new Uint8Array(0);
 
   /** `free`: bytes free at the start. */
   constructor(options: SpaceOptions, free: number, hasBallast: boolean) {
@@ -101,8 +103,8 @@ export class SpaceKeeper {
     const { fileSystem } = this.options;
     let complete = false;
     try {
-      await using file = await fileSystem.open(path, { mode: "create", durable: false });
-      complete = await fillZeros(file, bytes, pause);
+      await using file = await fileSystem.open(path, { mode: "create", durable: true });
+      complete = await this.fillZeros(file, bytes, pause);
     } catch (error) {
       if (!isNoSpace(error)) {
         throw error;
@@ -120,6 +122,21 @@ export class SpaceKeeper {
     this.closed = true;
     this.timer?.cancel();
     await this.looking;
+  }
+
+  /** Fills a new file with `bytes` zeros, slice by slice. Returns false if `pause` has stopped that. */
+  private async fillZeros(file: File, bytes: number, pause?: Pause): Promise<boolean> {
+    let sliceBytes = PREFILL_SLICE_BYTES;
+    for (let at = 0; at < bytes && sliceBytes > 0;) {
+      const length = Math.min(sliceBytes, bytes - at);
+      if (this.zeros.length < length) {
+        this.zeros = this.options.fileSystem.allocate?.(length) ?? new Uint8Array(length);
+      }
+      await writeAt(file, at, this.zeros.subarray(0, length));
+      at += length;
+      sliceBytes = pause === undefined ? sliceBytes : await pause();
+    }
+    return sliceBytes > 0;
   }
 
   private async look(): Promise<void> {
@@ -156,17 +173,3 @@ export class SpaceKeeper {
 
 /** Runs after each slice of zeros, and resolves with the bytes of the next one; 0 stops. */
 export type Pause = () => Promise<number>;
-
-/** Fills a new file with `bytes` zeros, syncing slice by slice. Returns false if `pause` has stopped that. */
-async function fillZeros(file: File, bytes: number, pause?: Pause): Promise<boolean> {
-  let zeros = new Uint8Array(0);
-  let sliceBytes = PREFILL_SLICE_BYTES;
-  for (let at = 0; at < bytes && sliceBytes > 0; at += zeros.length) {
-    const length = Math.min(sliceBytes, bytes - at);
-    zeros = zeros.length === length ? zeros : new Uint8Array(length);
-    await writeAt(file, at, zeros);
-    await file.sync();
-    sliceBytes = pause === undefined ? sliceBytes : await pause();
-  }
-  return sliceBytes > 0;
-}

@@ -7,6 +7,7 @@ import { crc32 } from "../../../base/crc32.ts";
 import { writeRecord } from "../../../paxos/codec/record-codec.ts";
 import { compareBallots } from "../../../paxos/terms/ballot.ts";
 import type { WalRecord } from "../../../paxos/terms/record.ts";
+import type { FileSystem } from "../../ports/file.ts";
 import { COMMIT_BUFFER_KEPT } from "../limits.ts";
 import { BATCH_HEADER_BYTES, type BatchHeader, encodeBatchHeader } from "./batch-header.ts";
 import { alignUp } from "./block.ts";
@@ -20,18 +21,20 @@ export type BatchPlace = Pick<BatchHeader, "salt" | "generation" | "lsn" | "prev
 
 export class CommitBuffer {
   private writer: ByteWriter;
+  private readonly allocate: FileSystem["allocate"];
   private records = 0;
   private summary: BatchSummary = emptySummary();
 
   /** `bytes` is the initial capacity. The buffer grows as needed. */
-  constructor(bytes: number = INITIAL_BYTES) {
-    this.writer = new ByteWriter(bytes);
+  constructor(allocate?: FileSystem["allocate"], bytes: number = INITIAL_BYTES) {
+    this.allocate = allocate;
+    this.writer = new ByteWriter(bytes, allocate);
   }
 
   /** Starts a batch with `records`. An empty batch is a seal. */
   start(records: readonly WalRecord[]): void {
     if (this.writer.length > COMMIT_BUFFER_KEPT) {
-      this.writer = new ByteWriter(INITIAL_BYTES);
+      this.writer = new ByteWriter(INITIAL_BYTES, this.allocate);
     }
     this.writer.rewind().zeros(BATCH_HEADER_BYTES);
     this.records = records.length;

@@ -75,7 +75,7 @@ export class SegmentedWal implements Wal {
   private readonly live: LiveSegment[];
   /** Needed no more, but the log on disk does not say so yet. */
   private readonly dying: LiveSegment[] = [];
-  private readonly buffer = new CommitBuffer();
+  private readonly buffer: CommitBuffer;
   private current: CurrentSegment | null = null;
   private generation: number;
   /** The lsn of the next batch or seal. */
@@ -104,6 +104,7 @@ export class SegmentedWal implements Wal {
 
   constructor({ state, ...options }: SegmentedWalOptions, position: WalPosition) {
     this.options = options;
+    this.buffer = new CommitBuffer(options.fileSystem.allocate);
     this.state = { ...state, accepted: new Map(), learned: new Map() };
     this.generation = position.generation;
     this.lsn = position.lastLsn + 1;
@@ -290,7 +291,7 @@ export class SegmentedWal implements Wal {
     }
     const { salt, generation, previousEnd } = before;
     const { promised } = this.state;
-    const mark = new CommitBuffer(BLOCK_BYTES);
+    const mark = new CommitBuffer(this.options.fileSystem.allocate, BLOCK_BYTES);
     mark.start([]);
     const place = { salt, generation, lsn: this.lsn, previousEnd, promised, oldestLive: this.statedOldest, continued: true };
     const file = this.current?.file ?? (await this.options.fileSystem.open(before.path, { mode: "update", durable: true }));
