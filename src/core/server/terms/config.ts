@@ -347,7 +347,7 @@ export const SETTING_TABLE = {
     "cluster",
     "duration",
     [50, 600, 10 * MINUTE],
-    "heartbeat timeout: a silent server counts as down after this time; grows for a slow one",
+    "heartbeat timeout: a server counts as down if it does not answer in this time; grows for a slow one",
   ),
   requestTimeoutMs: number(
     "inherited",
