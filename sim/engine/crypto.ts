@@ -1,6 +1,6 @@
 /** Cheap stand-ins for the hashes: they tell different inputs apart, and hide nothing. bcrypt takes virtual time. */
 import { concatBytes } from "../../src/base/bytes.ts";
-import { crc32 } from "../../src/base/crc32.ts";
+import { crc32 } from "../../src/base/native.ts";
 import { utf8Encode } from "../../src/base/utf8.ts";
 import type { Clock } from "../../src/core/ports/clock.ts";
 import type { Crypto } from "../../src/core/ports/crypto.ts";

@@ -13,7 +13,7 @@ type Builtins = {
   readonly "node:v8": { setFlagsFromString(flags: string): void };
   readonly "node:vm": { runInNewContext(code: "gc"): Gc };
   readonly "node:buffer": { isUtf8(bytes: Uint8Array): boolean };
-  readonly "node:zlib": { readonly crc32: (bytes: Uint8Array, previous: number) => number };
+  readonly "node:zlib": { readonly crc32: (bytes: Uint8Array) => number };
   readonly "node:crypto": {
     createHash(name: "sha256"): Digest;
     timingSafeEqual(a: Uint8Array, b: Uint8Array): boolean;
@@ -100,8 +100,11 @@ export function compareSpans(a: Span, b: Span): number {
 
 export const isUtf8: (bytes: Uint8Array) => boolean = process.getBuiltinModule("node:buffer").isUtf8;
 
-/** For `crc32`. */
-export const zlibCrc32: Builtins["node:zlib"]["crc32"] = process.getBuiltinModule("node:zlib").crc32;
+/**
+ * The CRC-32 of zlib, as an unsigned number: the checksum of what may be large. It detects damage and is not an identity: see hash64. Short
+ * headers have CRC-32C.
+ */
+export const crc32: (bytes: Uint8Array) => number = process.getBuiltinModule("node:zlib").crc32;
 
 /** The checksum of etcd's snapshots. */
 export function sha256(): Digest {

@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { present } from "../base/assert.ts";
-import { crc32 } from "../base/crc32.ts";
 import { chainHash, ZERO_HASH } from "../base/hash64.ts";
+import { crc32 } from "../base/native.ts";
 import { blockedSentence, type ReplicaState, step } from "./replica.ts";
 import { lifeOf } from "./safety/peers.ts";
 import { type Ballot, ballot, ROUND_LEAP_MAX } from "./terms/ballot.ts";

@@ -3,7 +3,7 @@
  * that read the same file get the same state hash. Throws MalformedBytes or EtcdFileRefused.
  */
 import { byteString, MalformedBytes } from "../../base/bytes.ts";
-import { crc32 } from "../../base/crc32.ts";
+import { crc32 } from "../../base/native.ts";
 import { formatBytes } from "../../base/quantities.ts";
 import { listingProblem } from "../kv/auth/listing.ts";
 import type { UserListing } from "../kv/auth/model.ts";

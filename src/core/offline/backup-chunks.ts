@@ -1,8 +1,7 @@
 /** Writes the state of an opened backup as chunks. The values that its store has left in the file are read again, and checked again. */
 import { assert, present } from "../../base/assert.ts";
 import { EMPTY_BYTES, MalformedBytes } from "../../base/bytes.ts";
-import { crc32 } from "../../base/crc32.ts";
-import { uncleared } from "../../base/native.ts";
+import { crc32, uncleared } from "../../base/native.ts";
 import type { File, FileSystem } from "../ports/file.ts";
 import { SNAPSHOT_CHUNK_MAX } from "../storage/limits.ts";
 import { type ChunkPlace, readPlace } from "../storage/snapshots/snapshot-file.ts";

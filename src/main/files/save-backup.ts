@@ -1,6 +1,6 @@
 /** Saves the backup that a server sends. A file gets its name only once it is verified, and never takes the place of another. */
 import { dirname } from "node:path";
-import { crc32 } from "../../base/crc32.ts";
+import { crc32 } from "node:zlib";
 import { type Checked, checkSaved } from "../../core/offline/backup-check.ts";
 import { type BackupPart, backupPieces } from "../../core/offline/backup-stream.ts";
 import type { FileSystem } from "../../core/ports/file.ts";
@@ -27,7 +27,7 @@ export async function saveBackup(to: string | Pipe, parts: AsyncIterable<BackupP
   async function* pieces(): AsyncGenerator<Uint8Array> {
     const onProgress = progressLine("Saving");
     for await (const piece of backupPieces(parts)) {
-      checksum = crc32(piece, checksum);
+      checksum = piece.length === 0 ? checksum : crc32(piece, checksum);
       bytes += piece.length;
       onProgress(bytes);
       yield piece;

@@ -4,7 +4,7 @@
  * many replies or chunks under way as keep its link busy.
  */
 import { present } from "../../base/assert.ts";
-import { crc32 } from "../../base/crc32.ts";
+import { crc32 } from "../../base/native.ts";
 import { installSnapshot, learnEntries } from "../safety/learner.ts";
 import { awaitsSnapshot, isLoading, needsSnapshot } from "../safety/log.ts";
 import { patienceWithLink } from "../safety/patience.ts";

@@ -3,8 +3,8 @@
  * the door and deep into the rules. Paxos is not Byzantine: a liar may harm data. It must not end a server (PROTOCOL §1.10).
  */
 
-import { crc32 } from "../../base/crc32.ts";
 import { chainHash, type Hash64 } from "../../base/hash64.ts";
+import { crc32 } from "../../base/native.ts";
 import { nextChance, nextInt, type Prng } from "../../base/prng.ts";
 import { MESSAGE_KIND } from "../codec/message-codec.ts";
 import type { ReplicaState } from "../replica.ts";

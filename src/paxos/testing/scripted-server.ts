@@ -5,8 +5,8 @@
  */
 import { assert, present, unreachable } from "../../base/assert.ts";
 import { ByteReader, ByteWriter, concatBytes } from "../../base/bytes.ts";
-import { crc32 } from "../../base/crc32.ts";
 import { chainHash, type Hash64, hashBytes, ZERO_HASH } from "../../base/hash64.ts";
+import { crc32 } from "../../base/native.ts";
 import { readHash, writeHash } from "../codec/message-fields.ts";
 import { foundersConfiguration } from "../membership/restored.ts";
 import { createReplica, type ReplicaOptions, type ReplicaState, snapshotBase, step } from "../replica.ts";

@@ -1,5 +1,5 @@
 /** The checksum of HashKV: of the pairs at one revision, computed from their stored bytes. */
-import { crc32 } from "../../../base/crc32.ts";
+import { crc32 } from "../../../base/native.ts";
 import type { Found } from "../model.ts";
 import { HASH_SEED, ItemHasher } from "./state-hash.ts";
 

@@ -5,7 +5,7 @@
  */
 
 import { assert } from "../../../base/assert.ts";
-import { crc32 } from "../../../base/crc32.ts";
+import { crc32 } from "../../../base/native.ts";
 import { formatBytes, timeText } from "../../../base/quantities.ts";
 import { LONG_SLICE_UNITS } from "../../../base/slices.ts";
 import { bytesFrom, configurationAt, isRising, snapshotBase } from "../../../paxos/replica.ts";

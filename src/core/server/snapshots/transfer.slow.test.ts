@@ -3,7 +3,7 @@ import { deepEqual, equal, fail, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { TestCluster } from "../../../../sim/testing/test-cluster.ts";
 import { present } from "../../../base/assert.ts";
-import { crc32 } from "../../../base/crc32.ts";
+import { crc32 } from "../../../base/native.ts";
 import { SnapshotFailure } from "../../kv/snapshot/snapshot-format.ts";
 import { SnapshotRestore } from "../../kv/snapshot/snapshot-restore.ts";
 import { MemoryGuard } from "../monitors/memory-guard.ts";

@@ -4,10 +4,10 @@
  */
 import { present } from "../../../base/assert.ts";
 import { ByteReader, ByteWriter, MalformedBytes } from "../../../base/bytes.ts";
-import { crc32 } from "../../../base/crc32.ts";
 import { crc32c } from "../../../base/crc32c.ts";
 import { chainHash, type Hash64, hashBytes, ZERO_HASH } from "../../../base/hash64.ts";
 import { formatOf, isKnownLevel, levelOfFormat } from "../../../base/levels.ts";
+import { crc32 } from "../../../base/native.ts";
 import { readHash, readSnapshotMeta, writeHash, writeSnapshotMeta } from "../../../paxos/codec/message-fields.ts";
 import { levelOf } from "../../../paxos/terms/configuration.ts";
 import type { SnapshotMeta } from "../../../paxos/terms/message.ts";

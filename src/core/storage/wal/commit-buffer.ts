@@ -3,7 +3,7 @@
  * disk is given. So a payload is copied once and a commit allocates nothing. Never touch it while a write is under way.
  */
 import { ByteWriter } from "../../../base/bytes.ts";
-import { crc32 } from "../../../base/crc32.ts";
+import { crc32 } from "../../../base/native.ts";
 import { writeRecord } from "../../../paxos/codec/record-codec.ts";
 import { compareBallots } from "../../../paxos/terms/ballot.ts";
 import type { WalRecord } from "../../../paxos/terms/record.ts";

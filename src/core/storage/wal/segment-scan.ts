@@ -5,9 +5,9 @@
  */
 
 import { concatBytes } from "../../../base/bytes.ts";
-import { crc32 } from "../../../base/crc32.ts";
 import { crc32c } from "../../../base/crc32c.ts";
 import { isUnreadable } from "../../../base/errors.ts";
+import { crc32 } from "../../../base/native.ts";
 import type { File } from "../../ports/file.ts";
 import { BLOCK_BYTES, COMMIT_BYTES_MAX, READ_WINDOW_BYTES } from "../limits.ts";
 import { BATCH_HEADER_BYTES, type BatchHeader, decodeBatchHeader } from "./batch-header.ts";

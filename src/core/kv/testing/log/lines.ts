@@ -1,8 +1,8 @@
 /** What a store shows, as lines of text. They are cheap to compare, and the first that differs says what went wrong. */
 import { fail } from "node:assert/strict";
 import { byteString } from "../../../../base/bytes.ts";
-import { crc32 } from "../../../../base/crc32.ts";
 import { crc32c } from "../../../../base/crc32c.ts";
+import { crc32 } from "../../../../base/native.ts";
 import { kvError } from "../../error.ts";
 import type { HistoryReader, KvStore } from "../../kv-store.ts";
 import { REPLY_BYTES_MAX } from "../../limits.ts";
