@@ -5,12 +5,12 @@
 #
 # Exit status: 0 the search ended without a violation; 1 a violation; 2 it did not end, or could not begin.
 set -eu
-settings="SERVERS=3 OBSERVERS=0 BALLOTS=3 SLOTS=2 WINDOW=2 CHANGES=1 CRASHES=1 LOSSES=0 QUORUM=shrinking MIN_VOTERS=1 MISTAKE=none TOUR=0 MEMORY_MB=4000"
+settings="SERVERS=3 OBSERVERS=0 BALLOTS=3 SLOTS=2 WINDOW=2 CHANGES=1 CRASHES=1 LOSSES=0 SYNCED=0 QUORUM=shrinking MIN_VOTERS=1 MISTAKE=none TOUR=0 MEMORY_MB=4000"
 spec=$(cd "$(dirname "$0")" && pwd)
 fail() { printf 'Error: %s\n' "$1" >&2 && exit 2; }
 
 mistakes=$(sed -n '/^#define none /,/^$/s/^#define \([a-z_]*\) .*/\1/p' "$spec/synod.pml" | paste -sd '|' -)
-valid="(SERVERS|MIN_VOTERS)=[1-4]|BALLOTS=[1-5]|(SLOTS|WINDOW|CHANGES)=[1-9]|(OBSERVERS|CRASHES|LOSSES|TOUR)=[01]|QUORUM=(shrinking|majority)|MISTAKE=($mistakes)|MEMORY_MB=[0-9]+"
+valid="(SERVERS|MIN_VOTERS)=[1-4]|BALLOTS=[1-5]|(SLOTS|WINDOW|CHANGES)=[1-9]|(OBSERVERS|CRASHES|LOSSES|SYNCED|TOUR)=[01]|QUORUM=(shrinking|majority)|MISTAKE=($mistakes)|MEMORY_MB=[0-9]+"
 for word in $settings "$@"; do
   printf '%s\n' "$word" | grep -Eqx "$valid" || fail "$word is none of $valid"
   export "${word?}"

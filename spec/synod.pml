@@ -11,6 +11,7 @@
  *   CHANGES    the last slot in which a change of the configuration may be proposed
  *   CRASHES    1 if servers may crash, as often as they like, else 0
  *   LOSSES     1 if a disk may be lost, else 0
+ *   SYNCED     1 if a coordinator may send synced Proposes, by which followers decide, else 0
  *   QUORUM     the policy of all servers
  *   MIN_VOTERS their min_voters: ties are broken only among more voters than this
  *   MISTAKE    a rule to break
@@ -31,6 +32,10 @@
 #define ballot_reused 7      /* a ballot is used before it is on disk, and drawn again after a crash */
 #define old_voters_decide 8  /* a configuration entry needs no quorum of its new voters */
 #define lone_tie_break 9     /* the tie-break counts even at min_voters */
+#define synced_early 10      /* a Propose says that its sender has accepted it, before that is on disk */
+#define any_pair 11          /* a follower decides with the coordinator, however many voters there are */
+#define read_at_decided 12   /* a read waits only for the slots that the coordinator knows to be decided */
+#define decision_in_memory 13  /* a follower's own decision is not on its disk */
 
 /* ---- State ------------------------------------------------------------------------------------------------------- */
 
@@ -77,6 +82,10 @@ short network[BALLOTS * SLOTS];
 #define proposed(ballot, slot) network[((ballot) - 1) * SLOTS + (slot) - 1]
 byte recipients[BALLOTS];
 
+/* The highest slot of each ballot's synced Proposes, and their sender. */
+byte syncedLast[BALLOTS];
+byte syncedBy[BALLOTS];
+
 byte drawn;                 /* the set of ballots that have an owner */
 byte lost;                  /* the set of replicas whose disk is lost */
 
@@ -116,7 +125,7 @@ hidden short i, j, set, entry;
 
 /* ---- Properties -------------------------------------------------------------------------------------------------- */
 
-hidden byte agreement, claim, durability, twoDisks, tourIsOpen;
+hidden byte agreement, claim, durability, twoDisks, reads, tourIsOpen;
 
 /* No slot gets two values. */
 inline checkAgreement(slot, batch) {
@@ -161,6 +170,26 @@ inline checkTwoDisks() {
   }
 }
 
+/*
+ * PROTOCOL 3.1: a read that arrives now sees every decided slot. Promises and hints only rise, so a round that begins now finds no
+ * more support, and no lower hints. The read waits for the synced Proposes or, if all voters answer, for their decided slots.
+ */
+#define supportsReader(n) (n < REPLICAS && replicas[n % REPLICAS].promised <= reader.promised && !has(lost, n))
+#define knowsAll(n) (n < REPLICAS && replicas[n % REPLICAS].hint >= lastDecided)
+#define reader replicas[i]
+inline checkReads() {
+  for (i : 0 .. REPLICAS - 1) {
+    set = setOf(supportsReader);
+    entry = configurations[reader.decided];
+    when(reader.role == COORDINATOR && reader.decided >= reader.recovered && reader.decided < lastDecided && hasQuorum(entry, set))
+      reads = syncedLast at(reader.promised) >= lastDecided && MISTAKE != read_at_decided;
+      assert(reads);
+      reads = (voters(entry) & ~set) != 0 || (voters(entry) & setOf(knowsAll)) != 0;
+      assert(reads)
+    done
+  }
+}
+
 /* The tour alternates commands and changes under one coordinator, so that 3, 2, 1, 2 and 3 voters each decide commands. */
 #define isOnTour(slot, batch) (slot % 2 == 1 -> !isConfiguration(batch) : \
   isConfiguration(batch) && tieBreak(batch) == 0 && count(voters(batch)) == (slot == 4 -> 1 : (slot == 8 -> 3 : 2)))
@@ -169,6 +198,7 @@ inline check() {
   when(MISTAKE == none) checkClaim() done;
   when(QUORUM == majority) checkDurability() done;
   when(MIN_VOTERS > 1) checkTwoDisks() done;
+  when(SYNCED && (MISTAKE == none || MISTAKE >= read_at_decided)) checkReads() done;
   tourIsOpen = !TOUR || lastDecided < SLOTS;
   assert(tourIsOpen)
 }
@@ -185,6 +215,10 @@ inline printBatch(batch) {
   :: batch == NOOP -> printf("no-op\n")
   :: else -> printf("\"%c\"\n", 'a' + batch - 1)
   fi
+}
+
+inline raiseHint() {
+  my.hint++; my.accepted at(my.hint) = 0; my.acceptedAt at(my.hint) = 0
 }
 
 /* ---- Phase 1 (safety/candidate.ts, safety/acceptor.ts) ----------------------------------------------------------- */
@@ -303,20 +337,20 @@ inline advance() {
 #define tally (my.acks at(my.decided + 1) | setOf(mayHaveTrimmed))
 #define mayDecide(acks) (hasQuorum(current, acks) && (!isConfiguration(entry) || \
                          MISTAKE == old_voters_decide || isQuorum(configurationAfter(current, entry), acks)))
+inline decide(slot) {
+  printf("n%d decides slot %d: ", me + 1, slot); printBatch(entry);
+  checkAgreement(slot, entry);
+  when(slot > lastDecided)
+    lastDecided++;
+    decision at(lastDecided) = entry;
+    decidedIn at(lastDecided) = my.promised;
+    newest = configurationAfter(configurations[lastDecided - 1], entry)
+  done
+}
 inline decideAccepted() {
   entry = oldest;
   set = tally;
-  when(mayDecide(set))
-    printf("n%d decides slot %d: ", me + 1, my.decided + 1); printBatch(entry);
-    checkAgreement(my.decided + 1, entry);
-    when(my.decided == lastDecided)
-      lastDecided++;
-      decision at(lastDecided) = entry;
-      decidedIn at(lastDecided) = my.promised;
-      newest = configurationAfter(current, entry)
-    done;
-    advance()
-  done
+  when(mayDecide(set)) decide(my.decided + 1); advance() done
 }
 
 /* A coordinator that learns a slot from a peer goes on only if that slot holds its own proposal. */
@@ -324,6 +358,34 @@ inline decideAccepted() {
 inline adoptLearned() {
   printf("n%d learns slot %d\n", me + 1, my.decided + 1);
   advance()
+}
+
+/* ---- Followers decide (safety/proposer.ts, safety/learner.ts) ---------------------------------------------------- */
+
+/* The Propose of an open slot says that we have accepted it, and all open slots before it. No configuration entry is sent so. */
+inline proposeSynced(slot) {
+  set = only(me);
+  for (i : my.decided + 1 .. slot) { set = set & my.acks at(i) }
+  when(slot > syncedLast at(my.promised) && !isConfiguration(proposed(my.promised, slot)) && (set != 0 || MISTAKE == synced_early))
+    printf("n%d says that it has accepted slot %d\n", me + 1, slot);
+    syncedLast at(my.promised) = slot;
+    syncedBy at(my.promised) = only(me)
+  done
+}
+
+/* We know the slots before this one, and they hold what the ballot proposed: the chains agree. The decision is synced, and then known. */
+#define mayDecideAlone (SYNCED && isUp && my.role == FOLLOWER && my.promised > 0 && my.hint < syncedLast at(my.promised))
+inline noteChosen(slot) {
+  entry = my.accepted at(slot);
+  set = (slot <= syncedLast at(my.promised) && slot <= lastDecided + 1 && my.acceptedAt at(slot) == my.promised -> only(me) : 0);
+  for (i : 1 .. slot - 1) { when(proposed(my.promised, i) != 0 && proposed(my.promised, i) != decision at(i)) set = 0 done }
+  when(set != 0 && (isMajority(configurations[slot - 1], set | syncedBy at(my.promised)) || MISTAKE == any_pair))
+    decide(slot);
+    do
+    :: my.hint < slot && MISTAKE != decision_in_memory -> raiseHint()
+    :: else -> break
+    od
+  done
 }
 
 /* ---- Faults ------------------------------------------------------------------------------------------------------ */
@@ -352,11 +414,11 @@ inline loseDisk(n) {
 
 /* We learn the log up to the next change, and sync it. Then our SettleAck leaves. */
 #define mayAcknowledge (isUp && MISTAKE != unsettled && \
-  configurations[my.hint] != configurations[(lastDecided >= CHANGES -> CHANGES - 1 : lastDecided)])
+  epoch(configurations[my.hint]) < epoch(configurations[(lastDecided >= CHANGES -> CHANGES - 1 : lastDecided)]))
 inline acknowledgeEntry() {
   entry = configurations[my.hint];
   do
-  :: configurations[my.hint] == entry -> my.hint++; my.accepted at(my.hint) = 0; my.acceptedAt at(my.hint) = 0
+  :: configurations[my.hint] == entry -> raiseHint()
   :: else -> break
   od;
   printf("n%d has slot %d decided on disk\n", me + 1, my.hint)
@@ -403,6 +465,8 @@ end:
       :: d_step { mayLearn -> adoptLearned(); skip }
       :: choose(mayAccept); chooseSlot(1, SLOTS); d_step { onPropose(x + 1, y); skip }
       :: d_step { canPropose -> propose(my.promised); skip }
+      :: SYNCED && isOpen -> chooseSlot(my.decided + 1, my.nextSlot - 1); d_step { proposeSynced(y); skip }
+      :: mayDecideAlone -> chooseSlot(my.hint + 1, SLOTS); d_step { noteChosen(y); skip }
       :: mayChange -> applyChange()
       :: d_step { mayAcknowledge -> acknowledgeEntry() }
       :: my.role == CANDIDATE -> chooseSlot(my.decided, lastDecided); d_step { concludePhase1(y); skip }
