@@ -47,7 +47,7 @@ export function handle(state: ReplicaState, out: Outbox, event: Exclude<Event, {
       return onPersisted(state, out, event.lsn);
     case "propose":
       if (canPropose(state, event.batch)) {
-        propose(state, out, event.batch);
+        propose(state, out, event.batch, event.syncsFirst);
       } else {
         out.push({ kind: "refused", batch: event.batch });
       }
@@ -193,6 +193,7 @@ function onPersisted(state: ReplicaState, out: Outbox, lsn: number): void {
   }
   while (state.unsynced[0] !== undefined && state.unsynced[0].lsn <= lsn) {
     state.unsyncedBytes -= state.unsynced[0].bytes;
+    state.syncedHint = state.unsynced[0].hint;
     evictBatches(state, state.unsynced[0].hint);
     state.unsynced.shift();
   }

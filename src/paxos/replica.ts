@@ -19,9 +19,10 @@ import { noteConfiguration } from "./membership/reconfiguration.ts";
 import { beginSettling } from "./membership/settling.ts";
 import { onReceive } from "./receive.ts";
 import { concludePhase1 } from "./safety/candidate.ts";
-import { followInform } from "./safety/learner.ts";
+import { followInform, followOwnDisk } from "./safety/learner.ts";
 import { advanceClock } from "./safety/patience.ts";
 import { hasIdentity } from "./safety/peers.ts";
+import { newestSynced } from "./safety/proposer.ts";
 import { isQuarantined } from "./safety/quarantine.ts";
 import { decideAccepted } from "./safety/tally.ts";
 import { equalBallots } from "./terms/ballot.ts";
@@ -38,6 +39,7 @@ export { owesInform } from "./liveness/office.ts";
 export { mayTakeOver } from "./liveness/priority.ts";
 export { ofBestQuorum } from "./liveness/quorum-link.ts";
 export { isAtRest } from "./liveness/rest.ts";
+export { paysToSyncFirst } from "./liveness/sync-first.ts";
 export { nextTieBreak } from "./membership/change-requests.ts";
 export { isRising } from "./membership/rising.ts";
 export { isNeeded, strandsObservers } from "./membership/stopping.ts";
@@ -90,6 +92,7 @@ export function isActiveCoordinator(state: ReplicaState): boolean {
 
 /** Safety: learns, completes phase 1 and decides, as far as the messages and syncs so far allow. */
 function conclude(state: ReplicaState, out: Outbox): void {
+  followOwnDisk(state, out);
   followInform(state, out);
   concludePhase1(state, out);
   decideAccepted(state, out);
@@ -149,7 +152,10 @@ function announceCoordination(state: ReplicaState, out: Outbox): void {
   redispatchReads(state, out);
 }
 
-/** Requests a tick for the earliest deadline, unless an earlier tick is already requested. */
+/**
+ * Requests a tick for the earliest deadline. An earlier request usually stands, because under load one needless tick is cheaper than moving
+ * the timer for each batch. After a synced Propose there is little load, and that tick would come for every write.
+ */
 function requestWake(state: ReplicaState, out: Outbox): void {
   // An Inform that watchers wait for leaves at the end of this turn, and needs no timer.
   const informDue = state.coordinator === null || owesInform(state) ? NOT_DUE : state.coordinator.informDue;
@@ -161,7 +167,7 @@ function requestWake(state: ReplicaState, out: Outbox): void {
       due = Math.min(due, nomination);
     }
   }
-  if (due < state.wakeAt) {
+  if (due < state.wakeAt || (due > state.wakeAt && newestSynced(state) !== null)) {
     state.wakeAt = Math.max(due, state.now);
     out.push({ kind: "wake", at: state.wakeAt + state.stalled });
   }
@@ -172,7 +178,7 @@ function checkState(state: ReplicaState): void {
   const { durable, coordinator } = state;
   assert(durable.trimmed <= state.decided, "invariant 12: the trim point lies in the decided prefix");
   assert(durable.trimmed <= (durable.snapshot?.index ?? 0), "invariant 12: nothing is trimmed beyond the durable snapshot");
-  assert(durable.hint <= state.decided || durable.replica === 0, "the durable hint never exceeds what is decided");
+  assert(durable.hint <= state.decided || durable.accepted.has(durable.hint) || durable.replica === 0, "a hint above D is accepted here");
   assert(coordinator === null || equalBallots(coordinator.ballot, durable.promised), "a coordinator's own promise is its ballot");
   assert(coordinator === null || state.candidate === null, "phase 1 is over once phase 2 begins");
   assert(state.reads.current === null || coordinator !== null, "only a coordinator runs read rounds");

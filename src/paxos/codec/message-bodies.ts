@@ -21,7 +21,10 @@ import type {
   Pong,
   PromiseEntry,
   PromiseReply,
+  Propose,
+  ReadIndexReply,
   Reminder,
+  SyncedPropose,
 } from "../terms/message.ts";
 import {
   readAddress,
@@ -36,6 +39,7 @@ import {
   readSlot,
   writeBallot,
   writeBatch,
+  writeBatchHead,
   writeCount,
   writeDiskId,
   writeHash,
@@ -98,6 +102,10 @@ export function readHello(reader: ByteReader, peerVersion: number): Hello {
   const origin = given.length > 0 ? { origin: given } : {};
   const restored = peerVersion > LEVEL_MIN && reader.boolean() ? { restored: readHash(reader) } : {};
   return { kind: "hello", peerVersion, diskId, boot, beginning, address, label, list, decided, highestRound, ...origin, ...restored };
+}
+
+export function readReadIndexReply(reader: ByteReader): ReadIndexReply {
+  return { kind: "readIndexReply", life: reader.varint(), id: reader.varint(), ballot: readBallot(reader), index: readSlot(reader) };
 }
 
 export function writeReminder(writer: ByteWriter, { diskId, boot, start, held, promised }: Reminder): void {
@@ -250,6 +258,30 @@ export function readPromise(reader: ByteReader): PromiseReply {
     (): PromiseEntry => ({ slot: readSlot(reader), acceptedAt: readOptionalBallot(reader) ?? "decided", batch: readBatch(reader) }),
   );
   return { kind: "promise", ballot, replyId, decided, trimmed, part, parts, entries };
+}
+
+/** Leaves out the batch's payload, which ends the message. */
+export function writePropose(writer: ByteWriter, { ballot, slot, inform, batch, syncedChain }: Propose): void {
+  if (syncedChain !== undefined) {
+    writeHash(writer, syncedChain);
+  }
+  writeBallot(writer, ballot);
+  writer.varint(slot);
+  writeInform(writer, inform);
+  writeBatchHead(writer, batch);
+}
+
+export function readPropose(reader: ByteReader): Propose {
+  const ballot = readBallot(reader);
+  const slot = readSlot(reader);
+  const inform = readInform(reader);
+  return { kind: "propose", ballot, slot, batch: readBatch(reader), inform };
+}
+
+export function readSyncedPropose(reader: ByteReader): SyncedPropose {
+  const syncedChain = readHash(reader);
+  const { kind, ballot, slot, batch, inform } = readPropose(reader);
+  return { kind, ballot, slot, batch, inform, syncedChain };
 }
 
 export function writeAccepted(writer: ByteWriter, accepted: Accepted): void {

@@ -20,7 +20,10 @@ import {
   readPing,
   readPong,
   readPromise,
+  readPropose,
+  readReadIndexReply,
   readReminder,
+  readSyncedPropose,
   writeAccepted,
   writeCatchUpReply,
   writeForwardReply,
@@ -29,12 +32,12 @@ import {
   writePing,
   writePong,
   writePromise,
+  writePropose,
   writeReminder,
 } from "./message-bodies.ts";
 import {
   readAddress,
   readBallot,
-  readBatch,
   readBoundedBytes,
   readClusterId,
   readDiskId,
@@ -44,7 +47,6 @@ import {
   readSlot,
   readSnapshotMeta,
   writeBallot,
-  writeBatchHead,
   writeDiskId,
   writeInform,
   writeLineage,
@@ -92,6 +94,17 @@ export const MESSAGE_KIND = {
   padding: 36,
 } as const satisfies Record<Message["kind"], number>;
 
+/** Numbers for the forms that level 14 has added to two kinds. */
+const SYNCED_PROPOSE = 37;
+const OPEN_READ_INDEX_REPLY = 38;
+
+function numberOf(message: Message): number {
+  if (message.kind === "propose" && message.syncedChain !== undefined) {
+    return SYNCED_PROPOSE;
+  }
+  return message.kind === "readIndexReply" && message.isOpen === true ? OPEN_READ_INDEX_REPLY : MESSAGE_KIND[message.kind];
+}
+
 /** Largest snapshot chunk, in bytes. */
 export const CHUNK_BYTES_MAX = 4 * 1024 * 1024;
 /** One message as it goes over the wire. */
@@ -115,7 +128,7 @@ export function tailOf(message: Message): Uint8Array {
 /** Encodes a message without its tail. The first `room` bytes are left free for the caller's framing. */
 export function encodeHead(header: Header, message: Message, room: number): Uint8Array {
   const writer = new ByteWriter(room + ENVELOPE_CAPACITY + (message.kind === "snapshotChunk" ? 0 : payloadBytes(message)));
-  writer.skip(room).u8(MESSAGE_KIND[message.kind]);
+  writer.skip(room).u8(numberOf(message));
   if (message.kind === "hello") {
     writer.varint(message.peerVersion); // comes first, so that any version can read it
   }
@@ -179,10 +192,7 @@ export function payloadBytes(message: Message): number {
 function writeMessage(writer: ByteWriter, message: Message): void {
   switch (message.kind) {
     case "propose":
-      writeBallot(writer, message.ballot);
-      writer.varint(message.slot);
-      writeInform(writer, message.inform);
-      writeBatchHead(writer, message.batch);
+      writePropose(writer, message);
       return;
     case "accepted":
       writeAccepted(writer, message);
@@ -332,12 +342,10 @@ function writeOther(writer: ByteWriter, message: OtherMessage): void {
 
 function readMessage(reader: ByteReader, kind: number, peerVersion: number): Message {
   switch (kind) {
-    case MESSAGE_KIND.propose: {
-      const ballot = readBallot(reader);
-      const slot = readSlot(reader);
-      const inform = readInform(reader);
-      return { kind: "propose", ballot, slot, batch: readBatch(reader), inform };
-    }
+    case MESSAGE_KIND.propose:
+      return readPropose(reader);
+    case SYNCED_PROPOSE:
+      return readSyncedPropose(reader);
     case MESSAGE_KIND.accepted:
       return readAccepted(reader);
     case MESSAGE_KIND.ping:
@@ -409,13 +417,9 @@ function readOther(reader: ByteReader, kind: number): Message {
     case MESSAGE_KIND.supportedRead:
       return { kind: "supportedRead", life: reader.varint(), id: reader.varint(), ballot: readBallot(reader) };
     case MESSAGE_KIND.readIndexReply:
-      return {
-        kind: "readIndexReply",
-        life: reader.varint(),
-        id: reader.varint(),
-        ballot: readBallot(reader),
-        index: readSlot(reader),
-      };
+      return readReadIndexReply(reader);
+    case OPEN_READ_INDEX_REPLY:
+      return { ...readReadIndexReply(reader), isOpen: true };
     case MESSAGE_KIND.genesis:
       return { kind: "genesis", clusterId: readClusterId(reader), lineage: readLineage(reader), configuration: readConfiguration(reader) };
     case MESSAGE_KIND.genesisAck:

@@ -6,7 +6,7 @@ import { nextInt } from "../../base/prng.ts";
 import { watchedOf } from "../membership/autopilot.ts";
 import { patienceWith, patienceWithBatches } from "../safety/patience.ts";
 import { hasQuorum, isCounted, otherVoters, peerOf, quorumWithMe } from "../safety/peers.ts";
-import { stepDown } from "../safety/proposer.ts";
+import { newestSynced, stepDown } from "../safety/proposer.ts";
 import { isDiskOk, isHeard, isLive, longestDelay, supportedAt, supports, unsyncedFor } from "../safety/suspicion.ts";
 import { isVoter } from "../terms/configuration.ts";
 import type { Micros, ReplicaId } from "../terms/ids.ts";
@@ -35,6 +35,8 @@ const LATE_GRANTS = 3;
 
 /** How long an Inform waits for a Propose or Ping to carry it, ms. Under write load one always comes. */
 const INFORM_PATIENCE_MS = 1;
+/** The same where the followers decide by themselves. Only one whose disk is late needs that Inform. */
+const LATE_INFORM_PATIENCE_MS = 5;
 
 /** This replica begins to coordinate: answers owed to an earlier ballot are forgotten, and everybody hears of the new one. */
 export function takeOffice(state: ReplicaState, out: Outbox): void {
@@ -67,7 +69,8 @@ export function followProposals(state: ReplicaState, before: Facts): void {
   }
   if (coordinator === before.coordinator && state.decided !== before.decided) {
     coordinator.lastProgress = state.now;
-    coordinator.informDue = Math.min(coordinator.informDue, state.now + micros(INFORM_PATIENCE_MS));
+    const patienceMs = state.decided > coordinator.syncedLast ? INFORM_PATIENCE_MS : LATE_INFORM_PATIENCE_MS;
+    coordinator.informDue = Math.min(coordinator.informDue, state.now + micros(patienceMs));
     for (const peer of otherVoters(state)) {
       settleResend(state, peer);
     }
@@ -76,11 +79,20 @@ export function followProposals(state: ReplicaState, before: Facts): void {
     coordinator.informDue = NOT_DUE; // the Propose carried the Inform
     expectAcceptances(state);
   }
+  if (isDecidedByAll(state, coordinator)) {
+    coordinator.informDue = NOT_DUE;
+  }
+}
+
+/** Whether the newest proposal was a synced Propose, and every voter has answered it. */
+function isDecidedByAll(state: ReplicaState, { configuration }: Coordinator): boolean {
+  const newest = newestSynced(state);
+  return newest?.slot === state.decided && !newest.isResent && newest.acks.size === configuration.voters.length;
 }
 
 /** Whether a voter with watching clients has not been told the latest decision. Checked at the end of each turn of the event loop. */
-export function owesInform({ coordinator, peers }: ReplicaState): boolean {
-  if (coordinator !== null && coordinator.informDue !== NOT_DUE) {
+export function owesInform({ coordinator, decided, peers }: ReplicaState): boolean {
+  if (coordinator !== null && coordinator.informDue !== NOT_DUE && decided > coordinator.syncedLast) {
     for (const peer of peers.values()) {
       if (peer.isEager && isVoter(coordinator.configuration, peer.replica)) {
         return true;

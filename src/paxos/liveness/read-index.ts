@@ -2,17 +2,21 @@
  * Linearizable reads that use no slot and no disk (PROTOCOL §3.1, §3.3). The coordinator notes its decided slot, then one round of Pings
  * confirms that no quorum had promised a higher ballot. Any server that has applied that slot may answer, and other servers ask the
  * coordinator for it. A read must never join a round that started before the read arrived.
+ *
+ * A follower may decide a synced Propose before the coordinator does. So a read waits for those too, unless every voter has said how far
+ * it has decided.
  */
 import { assert } from "../../base/assert.ts";
 import { hasQuorum, isCounted, lifeOf, otherVoters, quorumWithMe } from "../safety/peers.ts";
 import { isLive } from "../safety/suspicion.ts";
 import { compareBallots, equalBallots } from "../terms/ballot.ts";
-import type { Address, Micros } from "../terms/ids.ts";
+import type { Address, Micros, Slot } from "../terms/ids.ts";
 import type { Pong, ReadIndex, ReadIndexReply, SupportedRead } from "../terms/message.ts";
 import { type Outbox, send } from "../terms/outbox.ts";
 import { type Coordinator, micros, NOT_DUE, type Peer, type ReadRequest, type ReadRound, type ReplicaState } from "../terms/state.ts";
 import { followedCoordinator } from "./grant.ts";
 import { hasAnswered, pingSome, sendInform, sendPing } from "./ping.ts";
+import { isPunctual } from "./sync-first.ts";
 
 /** Rounds whose late Pongs may still answer their reads. */
 const ROUNDS_MAX = 8;
@@ -30,7 +34,7 @@ const ROUNDS_A_TRIP = 6;
 /** A read of this server. */
 export function onRead(state: ReplicaState, out: Outbox, id: number): void {
   assert(!state.reads.local.has(id), "a read id is used once");
-  state.reads.local.set(id, { index: null, askedAt: state.now, askedOf: null });
+  state.reads.local.set(id, { index: null, isAnswered: false, askedAt: state.now, askedOf: null });
   askFor(state, out, id);
 }
 
@@ -69,12 +73,22 @@ export function onReadIndex(state: ReplicaState, out: Outbox, peer: Peer, read: 
   }
   const { life, id } = read;
   const isSupported = read.kind === "supportedRead" && equalBallots(read.ballot, coordinator.ballot);
-  if (isSupported && servesReads(state, coordinator) && quorumWithMe(state, (other) => other === peer)) {
-    reply(state, out, peer.address, { kind: "readIndexReply", life, id, ballot: coordinator.ballot, index: state.decided });
+  const index = decidedAtMost(state, coordinator);
+  const isOpen = index > state.decided;
+  // An asker whose disk holds up that slot needs a round, which may find a lower one.
+  const isUseful = !isOpen || isPunctual(state, peer);
+  if (isSupported && servesReads(state, coordinator) && isUseful && quorumWithMe(state, (other) => other === peer)) {
+    const message = { kind: "readIndexReply", life, id, ballot: coordinator.ballot, index } as const;
+    reply(state, out, peer.address, isOpen ? { ...message, isOpen } : message);
   } else {
     enqueue(state, { life, id, from: peer.address, done: false });
     pumpReads(state, out);
   }
+}
+
+/** No replica has decided a higher slot than this, unless in a higher ballot. */
+function decidedAtMost({ decided }: ReplicaState, { syncedLast }: Coordinator): Slot {
+  return syncedLast > decided ? syncedLast : decided;
 }
 
 /** Reads wait until the slots found in phase 1 are decided, and during a handover. */
@@ -91,13 +105,14 @@ function reply(state: ReplicaState, out: Outbox, to: Address, message: ReadIndex
 }
 
 /** The coordinator's answer to a read that waits for it. */
-export function onReadIndexReply(state: ReplicaState, out: Outbox, peer: Peer, { id, index }: ReadIndexReply): void {
-  if (index > peer.decided) {
+export function onReadIndexReply(state: ReplicaState, out: Outbox, peer: Peer, { id, index, isOpen }: ReadIndexReply): void {
+  if (index > peer.decided && isOpen !== true) {
     peer.decided = index; // an observer gets no Inform, and would not catch up before the next Ping
   }
   const read = state.reads.local.get(id);
-  if (read !== undefined && read.index === null) {
-    read.index = index;
+  if (read !== undefined && !read.isAnswered) {
+    read.index = read.index !== null && read.index < index ? read.index : index;
+    read.isAnswered = isOpen !== true;
     releaseReads(state, out);
   }
 }
@@ -119,12 +134,12 @@ export function pumpReads(state: ReplicaState, out: Outbox): void {
   }
   const requests = current === null ? reads.queue : [...current.requests.filter((request) => !request.done), ...reads.queue];
   reads.queue = [];
-  const index = state.decided;
-  const few = bareQuorum(state);
+  const index = decidedAtMost(state, coordinator);
+  const few = index > state.decided ? null : bareQuorum(state);
   const seq = few === null ? sendPing(state, out, false) : few.length === 0 ? ++state.pingSeq : pingSome(state, out, few);
   const overdueAt = state.now + (few === null ? fullRoundTime(state) : micros(BARE_ROUND_MS));
   const overlapAt = few === null ? state.now + overlapTime(state) : overdueAt;
-  const round: ReadRound = { seq, index, overlapAt, overdueAt, requests, acks: new Set([state.durable.replica]) };
+  const round: ReadRound = { seq, index, reported: state.decided, overlapAt, overdueAt, requests, acks: new Set([state.durable.replica]) };
   reads.current = round;
   if (reads.rounds.push(round) > ROUNDS_MAX) {
     reads.rounds.shift();
@@ -185,6 +200,7 @@ export function onReadPong(state: ReplicaState, out: Outbox, peer: Peer, pong: P
   const round = state.reads.rounds.find(({ seq }) => seq === pong.seq);
   if (round !== undefined) {
     round.acks.add(peer.replica);
+    round.reported = pong.decided > round.reported ? pong.decided : round.reported;
     concludeRound(state, out, round);
   }
 }
@@ -192,6 +208,11 @@ export function onReadPong(state: ReplicaState, out: Outbox, peer: Peer, pong: P
 function concludeRound(state: ReplicaState, out: Outbox, round: ReadRound): void {
   const { reads, coordinator } = state;
   if (coordinator === null || !hasQuorum(state, (replica) => round.acks.has(replica))) {
+    return;
+  }
+  const isLower = round.reported < round.index && coordinator.configuration.voters.every((voter) => round.acks.has(voter));
+  const index = isLower ? round.reported : round.index;
+  if (index > state.decided) {
     return;
   }
   reads.rounds = reads.rounds.filter(({ seq }) => seq > round.seq); // this round has taken along the reads of the earlier ones
@@ -210,20 +231,23 @@ function concludeRound(state: ReplicaState, out: Outbox, round: ReadRound): void
         life: request.life,
         id: request.id,
         ballot: coordinator.ballot,
-        index: round.index,
+        index,
       });
     } else if (reads.local.delete(request.id)) {
       ready.push(request.id);
     }
   }
   if (ready.length > 0) {
-    out.push({ kind: "readReady", ids: ready, index: round.index });
+    out.push({ kind: "readReady", ids: ready, index });
   }
   pumpReads(state, out);
 }
 
-/** Releases the local reads whose slot is now decided here. */
+/** Releases the reads whose slot is now decided here. */
 export function releaseReads(state: ReplicaState, out: Outbox): void {
+  for (const round of state.reads.rounds) {
+    concludeRound(state, out, round);
+  }
   for (const [id, { index }] of state.reads.local) {
     if (index !== null && index <= state.decided) {
       out.push({ kind: "readReady", ids: [id], index });
@@ -240,11 +264,11 @@ export function returnReads(state: ReplicaState): void {
   state.reads.current = null;
 }
 
-/** After a change of coordinator, asks again for every read that has no slot yet. */
+/** After a change of coordinator, asks again for every read that has no decided slot yet. */
 export function redispatchReads(state: ReplicaState, out: Outbox): void {
   const queued = new Set(state.reads.queue.filter((request) => request.from === null).map((request) => request.id));
-  for (const [id, { index }] of state.reads.local) {
-    if (index === null && !queued.has(id)) {
+  for (const [id, { isAnswered }] of state.reads.local) {
+    if (!isAnswered && !queued.has(id)) {
       askFor(state, out, id);
     }
   }
@@ -261,7 +285,7 @@ export function tickReads(state: ReplicaState, out: Outbox): void {
   pumpReads(state, out);
   if (state.coordinator === null) {
     for (const [id, read] of reads.local) {
-      if (read.index === null && state.now - read.askedAt > micros(ASK_AGAIN_MS)) {
+      if (!read.isAnswered && state.now - read.askedAt > micros(ASK_AGAIN_MS)) {
         askFor(state, out, id);
       }
     }

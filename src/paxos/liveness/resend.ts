@@ -7,6 +7,7 @@
 import { currentConfiguration, informPart } from "../safety/log.ts";
 import { baseWait, RESEND_MS_MAX, RESEND_MS_MIN, transferTime } from "../safety/patience.ts";
 import { otherAcceptors, otherVoters, peerOf } from "../safety/peers.ts";
+import { newestSynced } from "../safety/proposer.ts";
 import { isHeard } from "../safety/suspicion.ts";
 import { equalBallots } from "../terms/ballot.ts";
 import { type Micros, SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.ts";
@@ -163,19 +164,24 @@ function askAgain(state: ReplicaState, out: Outbox, peer: Peer, isDue: (slot: Sl
   for (const proposal of owed === null ? (coordinator?.proposals.values() ?? []) : [owed]) {
     if (coordinator !== null && !proposal.acks.has(peer.replica) && isDue(proposal.slot, proposal)) {
       const { slot, batch } = proposal;
+      proposal.isResent = true;
       send(state, out, [peer.address], { kind: "propose", ballot: coordinator.ballot, slot, batch, inform: informPart(state) });
     }
   }
 }
 
-/** When a timer must run for the next resend. A Propose is almost always answered, so its resend is left to the ticks. */
+/**
+ * When a timer must run for the next resend. A Propose is almost always answered, so its resend is left to the ticks, unless it still waits
+ * for our disk.
+ */
 export function resendDue(state: ReplicaState): Micros {
   let due = NOT_DUE;
   if (state.candidate !== null || state.coordinator !== null) {
+    const isUrgent = state.candidate !== null || (newestSynced(state)?.lsn ?? 0) > state.persistedLsn;
     for (const voter of currentConfiguration(state).voters) {
       const peer = voter === state.durable.replica ? undefined : peerOf(state, voter);
       if (peer !== undefined) {
-        due = Math.min(due, state.candidate === null ? NOT_DUE : peer.resendAt, peer.failingAt);
+        due = Math.min(due, isUrgent ? peer.resendAt : NOT_DUE, peer.failingAt);
       }
     }
   }

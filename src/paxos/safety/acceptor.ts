@@ -21,7 +21,7 @@ import { slot as asSlot, type Slot } from "../terms/ids.ts";
 import type { NackReason, Prepare, PromiseEntry, PromiseReply, Propose } from "../terms/message.ts";
 import { type Outbox, persist, send } from "../terms/outbox.ts";
 import type { Peer, ReplicaState } from "../terms/state.ts";
-import { onInform } from "./learner.ts";
+import { noteChosen, onInform } from "./learner.ts";
 import { decidedDigest, differsAt, knownEntries } from "./log.ts";
 import { passesFullDisks, stepDownIfBelow } from "./proposer.ts";
 import { refuse } from "./refusals.ts";
@@ -100,12 +100,16 @@ export function onPropose(state: ReplicaState, out: Outbox, peer: Peer, propose:
   const refusal = lackOfRoom(state, propose);
   if (refusal !== null) {
     nack(state, out, peer, { ballot, reason: refusal, slot });
-    return false;
+    // Reads wait for a synced Propose, so a full disk takes it all the same. It is small, and after the Nack no other follows.
+    if (refusal !== "noSpace" || propose.syncedChain === undefined) {
+      return false;
+    }
   }
   stepDownIfBelow(state, out, ballot, "another server coordinates a higher ballot");
   peer.decided = asSlot(Math.max(peer.decided, propose.inform.decided));
   accept(state, out, peer, propose);
   onInform(state, out, propose.inform);
+  noteChosen(state, out, propose);
   return true;
 }
 

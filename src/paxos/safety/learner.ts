@@ -1,19 +1,22 @@
 /**
- * The learner. Only the coordinator counts acceptances; it then announces its ballot and its decided slot in an Inform.
+ * The learner. The coordinator counts acceptances; it then announces its ballot and its decided slot in an Inform.
  * The Inform need not carry the values, because a ballot proposes only one batch per slot (invariant 6).
  *
  * An Inform must be applied only to batches that we accepted at that same ballot, and only if the hash chains agree (PROTOCOL §1.5).
+ * A synced Propose needs no Inform if its sender and we are a majority: our own sync then decides the slot.
  * All other decided values are fetched from peers, as log entries or as a snapshot (PROTOCOL §1.7).
  */
+import { present } from "../../base/assert.ts";
 import { chainHash } from "../../base/hash64.ts";
 import { compareBallots, equalBallots } from "../terms/ballot.ts";
 import type { Batch } from "../terms/batch.ts";
-import { type Address, type Slot, slotAfter } from "../terms/ids.ts";
-import type { CatchUpReply, InformPart, SnapshotMeta } from "../terms/message.ts";
+import { isMajority } from "../terms/configuration.ts";
+import { type Address, type ReplicaId, type Slot, slotAfter } from "../terms/ids.ts";
+import type { CatchUpReply, InformPart, Propose, SnapshotMeta } from "../terms/message.ts";
 import { type Outbox, persist } from "../terms/outbox.ts";
 import type { WalRecord } from "../terms/record.ts";
 import type { ReplicaState } from "../terms/state.ts";
-import { advance, awaitsSnapshot, resetLog, valueAt } from "./log.ts";
+import { advance, awaitsSnapshot, currentConfiguration, resetLog, valueAt } from "./log.ts";
 
 /** The coordinator of `inform.ballot` says that everything up to `inform.decided` is decided. */
 export function onInform(state: ReplicaState, out: Outbox, inform: InformPart): void {
@@ -45,6 +48,28 @@ function follow(state: ReplicaState, out: Outbox, inform: InformPart): void {
   const batches = awaitsSnapshot(state) ? null : acceptedThrough(state, inform);
   for (const batch of batches ?? []) {
     advance(state, out, batch);
+  }
+}
+
+/**
+ * Called after we accepted `propose`. If its sender's disk has accepted it too, and the two of us are a majority, the batch is chosen as
+ * soon as our acceptance is synced. So we write that it is decided, behind the acceptance, and `followOwnDisk` acts on it after the sync.
+ * A decision that the coordinator may not know thus outlives a crash, which reads rely on (PROTOCOL §3.1).
+ */
+export function noteChosen(state: ReplicaState, out: Outbox, { ballot, slot, syncedChain }: Propose): void {
+  if (syncedChain === undefined || slot <= Math.max(state.decided, state.durable.hint) || awaitsSnapshot(state)) {
+    return;
+  }
+  const isPair = (voter: ReplicaId): boolean => voter === ballot.replica || voter === state.durable.replica;
+  if (isMajority(currentConfiguration(state), isPair) && acceptedThrough(state, { ballot, decided: slot, chain: syncedChain }) !== null) {
+    persist(state, out, [{ kind: "decided", slot }], []);
+  }
+}
+
+/** Decides the slots that our disk calls decided, as a restart would. */
+export function followOwnDisk(state: ReplicaState, out: Outbox): void {
+  while (state.decided < state.syncedHint && !awaitsSnapshot(state)) {
+    advance(state, out, present(valueAt(state, slotAfter(state.decided)), "the log holds the slots that it calls decided"));
   }
 }
 

@@ -135,7 +135,7 @@ export function resetLog(state: ReplicaState): void {
 
 /** Evicts batches up to `synced`, a decided slot that is on disk. The newest window stays, for a replica that missed a few Proposes. */
 export function evictBatches(state: ReplicaState, synced: Slot): void {
-  for (let next = slotAfter(state.evicted); next <= synced; next = slotAfter(next)) {
+  for (let next = slotAfter(state.evicted); next <= Math.min(synced, state.decided); next = slotAfter(next)) {
     const isRecent = state.decided - next < state.options.windowSlots && bytesFrom(state, next) <= RECENT_BYTES_MAX;
     if (isRecent && next > state.durable.trimmed) {
       return;

@@ -4,11 +4,12 @@
  * It must never propose two batches for one slot in one ballot (invariant 6). Acceptances are counted in tally.ts.
  */
 import { assert, present } from "../../base/assert.ts";
+import { chainHash, type Hash64 } from "../../base/hash64.ts";
 import { type Ballot, compareBallots, equalBallots } from "../terms/ballot.ts";
 import type { Batch } from "../terms/batch.ts";
-import { type Slot, slotAfter } from "../terms/ids.ts";
+import { SLOT_ZERO, type Slot, slotAfter } from "../terms/ids.ts";
 import { type Outbox, persist, send } from "../terms/outbox.ts";
-import { NOT_DUE, type Proposal, type ReplicaState } from "../terms/state.ts";
+import { type Coordinator, NOT_DUE, type Proposal, type ReplicaState } from "../terms/state.ts";
 import { awaitsSnapshot, currentConfiguration, informPart } from "./log.ts";
 import { otherAcceptors } from "./peers.ts";
 import { isFarBehind, isShortOfRoom, takesNoValues } from "./suspicion.ts";
@@ -37,8 +38,11 @@ export function passesFullDisks(state: ReplicaState, batch: Batch | undefined): 
   return batch !== undefined && state.options.isVital?.(batch) === true;
 }
 
-/** Phase 2a for the next slot. The Propose is sent at once, and our own acceptance counts once it is synced. */
-export function propose(state: ReplicaState, out: Outbox, batch: Batch): void {
+/**
+ * Phase 2a for the next slot. Our own acceptance counts once it is synced.
+ * The Propose is sent at once, unless `syncsFirst`: then it follows our sync and says so, which lets a follower decide (learner.ts).
+ */
+export function propose(state: ReplicaState, out: Outbox, batch: Batch, syncsFirst = false): void {
   const coordinator = present(state.coordinator, "only a coordinator proposes");
   const { ballot } = coordinator;
   const slot = coordinator.nextSlot;
@@ -49,17 +53,38 @@ export function propose(state: ReplicaState, out: Outbox, batch: Batch): void {
   const voters = otherAcceptors(state, batch)
     .filter((peer) => !isFarBehind(state, peer))
     .map((peer) => peer.address);
-  send(state, out, voters, { kind: "propose", ballot, slot, batch, inform: informPart(state) });
-  const lsn = persist(state, out, [{ kind: "accept", ballot, slot, batch }], []);
+  const message = { kind: "propose", ballot, slot, batch, inform: informPart(state) } as const;
+  if (syncsFirst) {
+    assert(batch.kind !== "configuration", "only the coordinator decides a configuration entry, which needs two quorums");
+    coordinator.syncedLast = slot;
+  } else {
+    send(state, out, voters, message);
+  }
+  const pledges = syncsFirst ? [{ to: voters, message: { ...message, syncedChain: chainWith(state, coordinator, batch) } }] : [];
+  const lsn = persist(state, out, [{ kind: "accept", ballot, slot, batch }], pledges);
   if (coordinator.proposals.size === 0) {
     coordinator.lastProgress = state.now;
   }
-  const proposal: Proposal = { slot, batch, lsn, acks: new Set(), sentAt: state.now };
+  const proposal: Proposal = { slot, batch, lsn, acks: new Set(), sentAt: state.now, isResent: false };
   coordinator.proposals.set(slot, proposal);
   coordinator.newest = proposal;
   coordinator.proposedBytes += batch.payload.length;
   coordinator.nextSlot = slotAfter(slot);
   coordinator.isClosed = batch.kind === "configuration";
+}
+
+/** The newest proposal, if it is a synced Propose. */
+export function newestSynced({ coordinator }: ReplicaState): Proposal | null {
+  return coordinator !== null && coordinator.newest?.slot === coordinator.syncedLast ? coordinator.newest : null;
+}
+
+/** The chain of our log if the open proposals are decided, and then `batch`. */
+function chainWith(state: ReplicaState, { proposals }: Coordinator, batch: Batch): Hash64 {
+  let { chain } = state;
+  for (const open of proposals.values()) {
+    chain = chainHash(chain, open.batch.digest);
+  }
+  return chainHash(chain, batch.digest);
 }
 
 /** Proposes the values picked in phase 1, as far as the window allows. */
@@ -87,6 +112,7 @@ export function activate(
     proposals: new Map(),
     newest: null,
     proposedBytes: 0,
+    syncedLast: SLOT_ZERO,
     isClosed: false,
     informDue: NOT_DUE,
     lastProgress: state.now,

@@ -23,8 +23,8 @@ export type Event =
   | { readonly kind: "tick"; readonly now: Micros }
   /** Everything persisted up to `lsn` is synced. Its thenSend was sent just before this event. */
   | { readonly kind: "persisted"; readonly lsn: number; readonly now: Micros }
-  /** A batch of commands to decide; refused with an effect unless `canPropose`. */
-  | { readonly kind: "propose"; readonly batch: Batch; readonly now: Micros }
+  /** A batch of commands to decide; refused with an effect unless `canPropose`. `syncsFirst` needs LEVEL_SYNCED_PROPOSE. */
+  | { readonly kind: "propose"; readonly batch: Batch; readonly syncsFirst?: boolean; readonly now: Micros }
   /** A linearizable read waits: one id may stand for many requests that came in the same turn. Ids are never reused in a life. */
   | { readonly kind: "read"; readonly id: number; readonly now: Micros }
   /** Nobody waits for that read any more. */
@@ -128,7 +128,7 @@ export type Effect =
   | { readonly kind: "loadSnapshot"; readonly meta: SnapshotMeta }
   /** Log entries up to `slot` are not needed any more (a trim record was persisted before). */
   | { readonly kind: "trim"; readonly slot: Slot }
-  /** Deliver a tick at `at` (or soon after): something is due before the next regular one. It does not cancel earlier wakes. */
+  /** Deliver a tick at `at` or soon after, before the next regular one. It replaces the last wake; NOT_DUE only cancels that. */
   | { readonly kind: "wake"; readonly at: Micros }
   /** Something a person should read, once: founding progress, a refused peer, a wiped disk. `code` is stable, `text` a sentence. */
   | { readonly kind: "notice"; readonly level: "info" | "warn" | "error"; readonly code: LogCode; readonly text: string }

@@ -153,7 +153,14 @@ export type Propose = {
   readonly slot: Slot;
   readonly batch: Batch;
   readonly inform: InformPart;
+  readonly syncedChain?: Hash64;
 };
+
+/**
+ * A Propose that is also its sender's 2b: its disk has accepted this slot and all its open slots before it. `syncedChain` is the chain
+ * after `slot` if they are decided. It never carries a configuration entry.
+ */
+export type SyncedPropose = Propose & { readonly syncedChain: Hash64 };
 
 /** 2b, for each of `slots`. */
 export type Accepted = {
@@ -269,6 +276,8 @@ export type ReadIndexReply = {
   readonly id: number;
   readonly ballot: Ballot;
   readonly index: Slot;
+  /** The sender does not know `index` to be decided, and it may never be. So the asker goes on asking while it waits. */
+  readonly isOpen?: true;
 };
 
 /** The sender has retired `ballot`; the receiver may take over at once, naming it. */
@@ -334,13 +343,13 @@ export type Pin = { readonly kind: "pin"; readonly level: number };
 export type PinAck = { readonly kind: "pinAck"; readonly level: number };
 
 /** Statements about our own disk: they leave only once it has them (PROTOCOL §1.1, §1.8). The whole list is here. */
-export type Pledge = Hello | Prepare | PromiseReply | Accepted | GenesisAck | SettleAck | SnapshotAck | Pin | PinAck;
+export type Pledge = Hello | Prepare | PromiseReply | SyncedPropose | Accepted | GenesisAck | SettleAck | SnapshotAck | Pin | PinAck;
 
 /** Statements that hold whatever our disk says. */
 export type Notice =
   | Ping
   | Pong
-  | Propose
+  | (Propose & { readonly syncedChain?: never })
   | Nack
   | Inform
   | CatchUp
@@ -367,7 +376,7 @@ export type Notice =
   | Reminder
   /** Once our identity is synced, and only then: `send` drops everything before that. */
   | Hello;
-export type Message = Pledge | Notice;
+export type Message = Pledge | Notice | Propose;
 export type MembershipChange =
   /** The next ReplicaId is set aside for the server that will join at `address`; electable: it may be made a voter without an operator. */
   | { readonly kind: "reserve"; readonly address: Address; readonly electable: boolean }

@@ -39,7 +39,7 @@ export type WalRecord =
   | { readonly kind: "accept"; readonly ballot: Ballot; readonly slot: Slot; readonly batch: Batch }
   /** A decided value that this acceptor did not accept in the deciding ballot. */
   | { readonly kind: "learn"; readonly slot: Slot; readonly batch: Batch }
-  /** All slots up to `slot` are decided with the values this log holds. */
+  /** All slots up to `slot` are decided with the values this log holds, at the latest once this record is synced. */
   | { readonly kind: "decided"; readonly slot: Slot }
   /** A snapshot of our own state is durable and verified. */
   | { readonly kind: "snapshot"; readonly meta: SnapshotMeta }
@@ -73,7 +73,7 @@ export type Durable = {
   readonly accepted: Map<Slot, AcceptedEntry>;
   /** Decided values obtained by catch-up; where both exist this is the value. */
   readonly learned: Map<Slot, Batch>;
-  /** Lags the decided slot; the durable decided slot is max(hint, snapshot index). */
+  /** Lags the decided slot, unless our own sync decides (safety/learner.ts); the durable decided slot is max(hint, snapshot index). */
   hint: Slot;
   snapshot: SnapshotMeta | null;
   /** Entries above `trimmed` are held; chain(trimmed) and the configuration of trimmed + 1 are the base of what follows. */

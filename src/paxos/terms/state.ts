@@ -239,6 +239,8 @@ export type Proposal = {
   readonly lsn: number;
   readonly acks: Set<ReplicaId>;
   readonly sentAt: Micros;
+  /** A resend is never synced, so a voter that accepts one needs the Inform. */
+  isResent: boolean;
 };
 
 /** Phase 2: this replica coordinates. One ballot, one configuration. */
@@ -254,6 +256,8 @@ export type Coordinator = {
   /** The latest proposal, decided or not. It is resent to a voter that never answered it, even when nothing is undecided. */
   newest: Proposal | null;
   proposedBytes: number;
+  /** The highest slot of a synced Propose in this ballot. Up to it, a follower may decide before we do. */
+  syncedLast: Slot;
   /** A configuration entry was proposed: nothing may follow it in this ballot. */
   isClosed: boolean;
   /** When to send a separate Inform, if no Propose or Ping has announced the new decided slot by then. */
@@ -327,7 +331,10 @@ export type ReadRequest = { readonly life: number; readonly id: number; readonly
 /** One Ping round that reads rest on. */
 export type ReadRound = {
   readonly seq: number;
+  /** The highest slot that any replica can have decided when the round began. */
   readonly index: Slot;
+  /** The highest decided slot of this replica then, and in the Pongs since. */
+  reported: Slot;
   /** When another round may begin beside it, and when its own reads ask for another. */
   readonly overlapAt: Micros;
   readonly overdueAt: Micros;
@@ -351,6 +358,8 @@ export type ReplicaState = {
   /** The last lsn handed out, and the last one known to be synced. */
   lsn: number;
   persistedLsn: number;
+  /** The decided slot of the newest record that was synced in this life. It can be above D (`noteChosen` in safety/learner.ts). */
+  syncedHint: Slot;
   /** When each persist that is not yet synced was handed out, oldest first. `hint`: the decided slot on disk once it is synced. */
   readonly unsynced: { readonly lsn: number; readonly at: Micros; readonly bytes: number; readonly hint: Slot }[];
   /** Payload bytes in them: bounds what a hung disk may pile up in memory. */
@@ -438,8 +447,11 @@ export type ReplicaState = {
   };
 
   readonly reads: {
-    /** Local reads: the slot that each must see, once known, and which coordinator was asked for it and when. */
-    readonly local: Map<number, { index: Slot | null; askedAt: Micros; askedOf: Address | null }>;
+    /**
+     * Local reads: the slot that each must see, once known, and which coordinator was asked for it and when.
+     * `isAnswered`: that slot is decided somewhere, so nobody needs to be asked again.
+     */
+    readonly local: Map<number, { index: Slot | null; isAnswered: boolean; askedAt: Micros; askedOf: Address | null }>;
     queue: ReadRequest[];
     /** The oldest first. */
     rounds: ReadRound[];
@@ -566,6 +578,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
     beginning: EMPTY_BEGINNING,
     lsn: 0,
     persistedLsn: 0,
+    syncedHint: SLOT_ZERO,
     unsynced: [],
     unsyncedBytes: 0,
     syncTime: 0,

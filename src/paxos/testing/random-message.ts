@@ -233,8 +233,10 @@ function randomAgreement(prng: Prng, kind: AgreementKind): Message {
         })),
       };
     }
-    case "propose":
-      return { kind, ballot: drawn, slot: randomSlot(prng), batch: randomBatch(prng), inform: randomInform(prng) };
+    case "propose": {
+      const plain = { kind, ballot: drawn, slot: randomSlot(prng), batch: randomBatch(prng), inform: randomInform(prng) };
+      return nextChance(prng, 0.3) ? { ...plain, syncedChain: randomInform(prng).chain } : plain;
+    }
     case "accepted":
       return { kind, ballot: drawn, slots: randomList(prng, 20, () => randomSlot(prng)), boot: randomNumber(prng) };
     case "nack":
@@ -302,7 +304,7 @@ function randomOther(prng: Prng, kind: OtherKind): Message {
     case "supportedRead":
       return { kind, life: randomNumber(prng), id, ballot: randomBallot(prng) };
     case "readIndexReply":
-      return { kind, life: randomNumber(prng), id, ballot: randomBallot(prng), index };
+      return { kind, life: randomNumber(prng), id, ballot: randomBallot(prng), index, ...(nextChance(prng, 0.3) && { isOpen: true }) };
     case "genesis":
       return { kind, clusterId: randomCluster(prng), lineage: randomLineage(prng), configuration: randomConfiguration(prng) };
     case "genesisAck":

@@ -23,6 +23,7 @@ import {
   checkReplica,
   checkSettled,
   checkSynced,
+  checkSyncedPropose,
   entriesOf,
   type History,
   historyAfterRecovery,
@@ -76,6 +77,10 @@ export class ServerChecks {
 
   pledged(pledge: PledgeSend): void {
     checkPledge(this.history, pledge, { boot: this.server.life, synced: this.server.disk.durable });
+    if (pledge.message.kind === "propose") {
+      checkProposal(this.history, { ...pledge.message, epoch: pledge.header.epoch });
+      checkSyncedPropose(this.history, pledge.message);
+    }
   }
 
   synced(record: WalRecord): void {

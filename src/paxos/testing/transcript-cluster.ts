@@ -335,7 +335,7 @@ export class TranscriptCluster {
   private ran(name: string, effect: Effect): void {
     this.onEffect(name, effect);
     if (effect.kind === "wake") {
-      this.wakes.set(name, Math.min(effect.at, this.wakes.get(name) ?? effect.at));
+      this.wakes.set(name, effect.at);
     } else if (effect.kind === "dial") {
       const to = nameOf(effect.address);
       const isUp = this.servers.get(to)?.state != null && !this.isCut(name, to) && !this.isCut(to, name);

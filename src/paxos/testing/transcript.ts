@@ -239,7 +239,7 @@ export class Runner {
         return true;
       case "propose":
         for (const batch of words.named.has("bytes") ? [textBatch(words)] : words.texts.map((text) => commandsBatch(utf8Encode(text)))) {
-          cluster.step(name, { kind: "propose", batch, now });
+          cluster.step(name, { kind: "propose", batch, syncsFirst: rest.includes("synced"), now });
         }
         return true;
       case "read":

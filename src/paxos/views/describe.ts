@@ -9,7 +9,7 @@ import { formatBallot } from "../terms/ballot.ts";
 import type { Batch } from "../terms/batch.ts";
 import { type Configuration, levelOf } from "../terms/configuration.ts";
 import type { Address, ReplicaId, Slot } from "../terms/ids.ts";
-import type { InformPart, MembershipChange, Message, Ping, Pong, PromiseReply, SnapshotMeta } from "../terms/message.ts";
+import type { InformPart, MembershipChange, Message, Ping, Pong, PromiseReply, Propose, SnapshotMeta } from "../terms/message.ts";
 
 /** How servers are called: "n1" in a transcript, their addresses in a log. */
 export type Naming = {
@@ -44,7 +44,7 @@ export function describeMessage(message: Message, naming: Naming): string {
     case "promise":
       return describePromise(message, naming);
     case "propose":
-      return `propose ${formatBallot(message.ballot)} slot=${message.slot} ${describeBatch(message.batch, naming)}`;
+      return describePropose(message, naming);
     case "accepted":
       return `accepted ${formatBallot(message.ballot)} slot=${describeSlots(message.slots)}`;
     case "nack":
@@ -116,7 +116,7 @@ function describeOtherMessage(message: OtherMessage, naming: Naming): string {
     case "supportedRead":
       return `supportedRead ${message.id} ${formatBallot(message.ballot)}`;
     case "readIndexReply":
-      return `readIndexReply ${message.id} ${formatBallot(message.ballot)} index=${message.index}`;
+      return `readIndexReply ${message.id} ${formatBallot(message.ballot)} index=${message.index}${message.isOpen ? " open" : ""}`;
     case "genesis":
       return `genesis ${describeConfiguration(message.configuration, naming)}`;
     case "genesisAck":
@@ -162,6 +162,10 @@ export function describeBatch(batch: Batch, naming: Naming): string {
     default:
       return unreachable(batch);
   }
+}
+
+function describePropose({ ballot, slot, batch, syncedChain }: Propose, naming: Naming): string {
+  return `propose ${formatBallot(ballot)} slot=${slot} ${describeBatch(batch, naming)}${syncedChain === undefined ? "" : " synced"}`;
 }
 
 /** `configuration 2 {n1* n2 n3}`, the star on the tie-break. A question mark follows an id that is only reserved. */

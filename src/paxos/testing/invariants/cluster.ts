@@ -9,8 +9,8 @@ import { BALLOT_ZERO, type Ballot, compareBallots, formatBallot } from "../../te
 import { type Batch, NOOP_BATCH } from "../../terms/batch.ts";
 import type { Configuration } from "../../terms/configuration.ts";
 import type { Effect, PledgeSend } from "../../terms/effect.ts";
-import type { Address, DiskId, ReplicaId, Slot } from "../../terms/ids.ts";
-import type { PromiseEntry, PromiseReply, SnapshotMeta } from "../../terms/message.ts";
+import { type Address, type DiskId, type ReplicaId, type Slot, slot as slotOf } from "../../terms/ids.ts";
+import type { PromiseEntry, PromiseReply, Propose, SnapshotMeta } from "../../terms/message.ts";
 import type { Durable, WalRecord } from "../../terms/record.ts";
 import { configurationFault, diskOf, type Fault, isQuorumOf, isSameConfiguration, settledFault } from "./configuration.ts";
 
@@ -275,7 +275,19 @@ export function checkProposal(history: History, { ballot, slot, batch, epoch }: 
   }
 }
 
-export type Proposal = { readonly ballot: Ballot; readonly slot: Slot; readonly batch: Batch; readonly epoch: number };
+export type Proposal = Pick<Propose, "ballot" | "slot" | "batch" | "syncedChain"> & { readonly epoch: number };
+
+/** A Propose leaves. A synced one needs its sender's acceptances of all undecided slots up to it on disk (14). */
+export function checkSyncedPropose(history: History, { ballot, slot, syncedChain }: Omit<Proposal, "epoch">): void {
+  if (syncedChain === undefined) {
+    return;
+  }
+  const key = formatBallot(ballot);
+  for (let open = slot; open > lastDecided(history); open = slotOf(open - 1)) {
+    const isSynced = history.votes.get(open)?.get(key)?.acceptors.has(ballot.replica) === true;
+    demand(isSynced, 14, () => `the synced Propose of ${key} for slot ${slot} leaves before the acceptance of slot ${open} is synced`);
+  }
+}
 
 function checkUse(history: History, { ballot, slot, batch, epoch }: Proposal): void {
   const key = formatBallot(ballot);

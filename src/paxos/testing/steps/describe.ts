@@ -120,7 +120,7 @@ export function describeEffect(effect: Effect, naming: Naming): string {
     case "trim":
       return `trims its log up to ${effect.slot}`;
     case "wake":
-      return `wants a tick at ${describeMicros(effect.at)}`;
+      return effect.at === Number.POSITIVE_INFINITY ? "wants no tick" : `wants a tick at ${describeMicros(effect.at)}`;
     case "notice":
       return `notices (${effect.level} ${effect.code}) ${effect.text}`;
     case "leaving":
