@@ -65,8 +65,8 @@ async function countsAt(t: TestContext, perSecond: number) {
 /** By the calls a second. Each bound is a little above the count: lower it when a change saves some. */
 const BOUNDS = new Map<number, Record<string, number>>([
   [0, { messages: 43, pings: 11, timers: 18, syncs: 0 }],
-  [100, { messages: 620, pings: 24, timers: 72, syncs: 200 }],
-  [600, { messages: 3450, pings: 98, timers: 155, syncs: 1130 }],
+  [100, { messages: 405, pings: 24, timers: 58, syncs: 200 }],
+  [600, { messages: 2240, pings: 98, timers: 68, syncs: 1130 }],
 ]);
 
 for (const [perSecond, bounds] of BOUNDS) {

@@ -144,6 +144,7 @@ class Swarm {
         get canPropose() {
           return canPropose();
         },
+        paysToSyncFirst: () => this.rarely(2),
         deliver: (event) => {
           if (event.kind !== "informOne") {
             assert(event.kind === "propose", "nothing else is asked of the replica");

@@ -72,7 +72,7 @@ test("a late answer to a server's former life does not acknowledge a write of it
   const [addressA, addressB, addressC] = [a, b, c].map((i) => present(cluster.addresses[i], "it is of the cluster"));
   equal(await cluster.outcomeOf(cluster.put(b, "first", "v")), "ok");
   cluster.lose = (_from, _to, { kind }) => kind === "accepted";
-  cluster.put(b, "theirs", "v"); // the second command of this life's session
+  cluster.put(b, "theirs", "v".repeat(20_000)); // the second command of this life's session; a small one would get no reply
   await cluster.run(3);
   cluster.kill(b);
   await cluster.start(b);

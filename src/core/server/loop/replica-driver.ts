@@ -3,10 +3,12 @@
  * Records go through group commit, notices are sent at once, and the server runs the other effects.
  * An event that arises while effects are being run waits for its turn; nothing here decides anything of the protocol.
  */
-import { canPropose, headerOf, owesInform, type ReplicaState, step } from "../../../paxos/replica.ts";
+import { canPropose, headerOf, owesInform, paysToSyncFirst, type ReplicaState, step } from "../../../paxos/replica.ts";
+import type { Batch } from "../../../paxos/terms/batch.ts";
 import type { Effect, Event } from "../../../paxos/terms/effect.ts";
 import type { Address, Micros } from "../../../paxos/terms/ids.ts";
 import type { Message } from "../../../paxos/terms/message.ts";
+import { NOT_DUE } from "../../../paxos/terms/state.ts";
 import type { Clock, TimerHandle } from "../../ports/clock.ts";
 import type { PeerNetwork } from "../../ports/peer-network.ts";
 import type { Trace } from "../../ports/trace.ts";
@@ -71,6 +73,11 @@ export class ReplicaDriver {
   /** Whether the replica takes a batch now: it coordinates, and its window has room. */
   get canPropose(): boolean {
     return canPropose(this.replica);
+  }
+
+  /** Whether the servers that forwarded the writes of `batch` should decide it themselves. */
+  paysToSyncFirst(batch: Batch, senders: readonly Address[]): boolean {
+    return paysToSyncFirst(this.replica, batch, senders);
   }
 
   /** Sends a message that does not come from the replica: clients' writes, or a refusal on its behalf. */
@@ -190,12 +197,16 @@ export class ReplicaDriver {
     }
   }
 
-  /** One timer serves all wakes: the earliest asked for. */
+  /** One timer serves all wakes: the last asked for. */
   private wakeAt(at: Micros): void {
-    if (this.wake !== null && this.wake.at <= at) {
+    if (this.wake?.at === at) {
       return;
     }
     this.wake?.timer.cancel();
+    this.wake = null;
+    if (at === NOT_DUE) {
+      return;
+    }
     const millis = Math.max(0, Math.ceil((at - this.options.clock.nowMicros()) / 1000));
     const timer = this.options.life.after(millis, () => {
       this.wake = null;

@@ -119,7 +119,7 @@ test("a server that takes over has the election, the first write after it, and t
     "decided",
   ]);
   const told = happenings.after(0).at(-1)?.text ?? "";
-  match(told, new RegExp(`^Server ${successor + 1} took over from server 1, whose process had ended\\. No write for \\d+ ms\\.$`));
+  match(told, new RegExp(`^Server ${successor + 1} took over from server 1, whose process had ended\\. No write for [\\d.]+ ms\\.$`));
 });
 
 test("the end of the gap is recorded also if the first slot after the election holds no write", async () => {

@@ -143,7 +143,10 @@ export class Slots {
       }
     }
     for (const { message } of thenSend) {
-      if (message.kind === "accepted") {
+      if (message.kind === "propose") {
+        this.proposed = message.slot;
+        this.ring.addBehind(lsn, message.slot, SENT_PROPOSE, UNASSIGNED);
+      } else if (message.kind === "accepted") {
         for (const slot of message.slots) {
           this.ring.addBehind(lsn, slot, SENT_ACCEPTED, message.ballot.replica);
         }

@@ -40,7 +40,7 @@ function harness(nonce = 5n) {
   const sent: { readonly to: Address; readonly message: Forward | ForwardReply }[] = [];
   const informed: string[] = [];
   const rounds: ReadWaiter[] = [];
-  const state = { now: 0, room: 1000, turnsWanted: 0, batchBytes: Number.POSITIVE_INFINITY };
+  const state = { now: 0, room: 1000, turnsWanted: 0, pays: false, batchBytes: Number.POSITIVE_INFINITY };
   const proposals = new Proposals({
     buffers: buffersWithin(2 ** 40),
     caps: { bytes: 1 << 20, commands: 4 },
@@ -56,6 +56,7 @@ function harness(nonce = 5n) {
       get canPropose() {
         return state.room > 0;
       },
+      paysToSyncFirst: () => state.pays,
       deliver: (event) => {
         if (event.kind === "informOne") {
           informed.push(`${event.address} before message ${sent.length}`);
@@ -63,7 +64,7 @@ function harness(nonce = 5n) {
         }
         assert(event.kind === "propose", "nothing else is asked of the replica");
         state.room--;
-        seen.push(`propose ${commandsOf(event.batch.payload).join(" ")}`);
+        seen.push(`propose ${commandsOf(event.batch.payload).join(" ")}${event.syncsFirst ? " synced" : ""}`);
       },
       send: (to, message) => {
         assert(message.kind === "forward" || message.kind === "forwardReply", "nothing else is sent");
@@ -149,6 +150,29 @@ test("the coordinator's reply follows an Inform, ends the resending, and answers
   deepEqual(origin.seen.slice(1), ["done x"]);
   origin.proposals.writes.onReply(sessionId(3), 1, ok);
   deepEqual(origin.seen.slice(1), ["done x"]);
+});
+
+test("a forwarded write that is proposed after the sync gets no reply, unless its sender asks again", () => {
+  for (const asksAgain of [false, true]) {
+    const origin = harness();
+    origin.proposals.onCoordination(b, false);
+    origin.register();
+    origin.put("x");
+    origin.proposals.cut(true);
+    const forward = origin.sent[0]?.message as Forward;
+    const { proposals, seen, state } = harness();
+    state.pays = true;
+    proposals.onCoordination(b, true);
+    proposals.cut(true);
+    proposals.onForward(a, forward);
+    proposals.cut(true);
+    if (asksAgain) {
+      proposals.onForward(a, forward);
+    }
+    proposals.writes.onReply(sessionId(3), 1, ok);
+    proposals.cut(true);
+    deepEqual(seen, ["propose 0/0", "propose 3/1 synced", ...(asksAgain ? [`answer ${a} ${forward.id}`] : [])]);
+  }
 });
 
 test("a reply that names another session settles nothing, whatever the numbers", () => {

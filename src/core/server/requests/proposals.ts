@@ -39,6 +39,9 @@ const RETRY_CHECK_MS = 100;
 /** After a refusal nothing is forwarded for this long, unless another coordinator is named meanwhile. */
 export const REFUSED_PAUSE_MS = 20;
 
+/** A batch of more writes than this shows load, under which the next Propose soon carries the Inform anyway. */
+const SYNC_FIRST_WRITES_MAX = 4;
+
 /** Forward ids begin within this many bits; the bits above leave room to count for longer than a server lives. */
 const FORWARD_ID_BITS = 48;
 
@@ -60,7 +63,7 @@ export type ProposalsOptions = {
   /** A linearizable read of this server. */
   readonly read: (waiter: ReadWaiter) => void;
   /** Ends the turn with `cut`, which sends the queue. */
-  readonly driver: Pick<ReplicaDriver, "canPropose" | "deliver" | "send" | "wantTurn">;
+  readonly driver: Pick<ReplicaDriver, "canPropose" | "paysToSyncFirst" | "deliver" | "send" | "wantTurn">;
 };
 
 export class Proposals {
@@ -248,9 +251,20 @@ export class Proposals {
 
   private proposeAll(): void {
     const { options, builder, writes } = this;
-    while (options.driver.canPropose && this.fill(null, null)) {
-      options.recorder.proposing(writes.filledSince, builder.count);
-      options.driver.deliver({ kind: "propose", batch: commandsBatch(builder.finish()) });
+    while (options.driver.canPropose) {
+      const forwarded = writes.firstForwarded(SYNC_FIRST_WRITES_MAX);
+      if (!this.fill(null, null)) {
+        return;
+      }
+      const { count } = builder;
+      const batch = commandsBatch(builder.finish());
+      const senders = count === forwarded.length ? forwarded.flatMap(({ forwardedBy }) => forwardedBy?.from ?? NONE) : NONE;
+      const syncsFirst = count <= SYNC_FIRST_WRITES_MAX && options.driver.paysToSyncFirst(batch, senders);
+      if (syncsFirst && senders.length > 0) {
+        writes.leaveToSenders(forwarded);
+      }
+      options.recorder.proposing(writes.filledSince, count);
+      options.driver.deliver({ kind: "propose", batch, syncsFirst });
     }
   }
 

@@ -197,6 +197,20 @@ export class WriteQueue implements ReplySink {
     this.queue = this.queue.slice(taken); // the queue may never become empty, and must not keep writes that were sent
   }
 
+  /** The writes at the head of the queue that only other servers wait for, `countMax` at most. The next `fill` takes them first. */
+  firstForwarded(countMax: number): readonly Write[] {
+    const head = this.queue.slice(0, countMax);
+    const end = head.findIndex(({ state, forwardedBy, waiters }) => state !== "queued" || forwardedBy === null || waiters.length > 0);
+    return end < 0 ? head : head.slice(0, end);
+  }
+
+  /** The senders of these writes will apply them before we do, and get no reply unless they ask again. */
+  leaveToSenders(writes: readonly Write[]): void {
+    for (const write of writes) {
+      write.forwardedBy = null;
+    }
+  }
+
   /** Puts the sent writes for which `isLost` holds back at the front of the queue. Returns whether there were any. */
   requeue(isLost: (write: Write) => boolean): boolean {
     const lost = this.numbered().filter((write) => write.state === "out" && isLost(write));
