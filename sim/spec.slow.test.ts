@@ -25,6 +25,10 @@ const MISTAKES = {
   ballot_reused: ["agreement", "BALLOTS=2 SLOTS=1"],
   old_voters_decide: ["agreement", "SERVERS=2 BALLOTS=4 CRASHES=0"],
   lone_tie_break: ["twoDisks", "SERVERS=2 BALLOTS=1 SLOTS=1 MIN_VOTERS=3"],
+  synced_early: ["agreement", "SYNCED=1 BALLOTS=2 SLOTS=1"],
+  any_pair: ["agreement", "SYNCED=1 SERVERS=4 BALLOTS=2 SLOTS=1 CRASHES=0"],
+  read_at_decided: ["reads", "SYNCED=1 BALLOTS=1 SLOTS=1"],
+  decision_in_memory: ["reads", "SYNCED=1 BALLOTS=1 SLOTS=1"],
 };
 
 function search(settings: string, expectedStatus: number): string {
@@ -52,12 +56,21 @@ test("isQuorum and isMajority agree with the model, in every configuration of up
 });
 
 for (const policy of ["shrinking", "majority"]) {
-  for (const bounds of ["BALLOTS=3 CRASHES=0", "BALLOTS=2 CHANGES=2 LOSSES=1 CRASHES=0", "BALLOTS=2 OBSERVERS=1"]) {
+  for (const bounds of [
+    "BALLOTS=3 CRASHES=0",
+    "BALLOTS=2 CHANGES=2 LOSSES=1 CRASHES=0",
+    "BALLOTS=2 OBSERVERS=1",
+    "SYNCED=1 BALLOTS=2 CHANGES=2 LOSSES=1 CRASHES=0",
+  ]) {
     test(`no state of three servers breaks a property: ${policy}, ${bounds}`, { skip }, () => {
       match(search(`QUORUM=${policy} ${bounds}`, 0), /\d{4} states, stored/);
     });
   }
 }
+
+test("followers decide safely among three ballots", { skip }, () => {
+  match(search("SYNCED=1 SLOTS=1", 0), /\d{4} states, stored/);
+});
 
 for (const bounds of ["SERVERS=4 BALLOTS=2 CRASHES=0", "BALLOTS=2 CHANGES=2 LOSSES=1 CRASHES=0"]) {
   test(`with the default min_voters every value reaches two disks: ${bounds}`, { skip }, () => {

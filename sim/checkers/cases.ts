@@ -51,6 +51,17 @@ export function casesOfStep(state: Readonly<ReplicaState>, event: Event, effects
     cases.push("change waits for the one before");
   }
   for (const effect of effects) {
+    if (effect.kind === "apply" && event.kind === "persisted" && effect.slot === state.syncedHint) {
+      cases.push("decided by a follower");
+    }
+    if (
+      effect.kind === "readReady" &&
+      coordinator !== null &&
+      effect.index < coordinator.syncedLast &&
+      state.decided < coordinator.syncedLast
+    ) {
+      cases.push("read beside a synced propose");
+    }
     if (effect.kind === "sendEvicted") {
       cases.push("catch-up from the disk");
     }
@@ -78,7 +89,9 @@ export function casesOfMessage(message: Message): readonly string[] {
     case "nack":
       return [`nack ${message.reason}`];
     case "propose":
-      return [message.batch.kind === "noop" ? "noop" : "propose"];
+      return [message.batch.kind === "noop" ? "noop" : "propose", ...(message.syncedChain === undefined ? [] : ["synced propose"])];
+    case "readIndexReply":
+      return [message.isOpen === true ? "open readIndexReply" : message.kind];
     case "promise":
       return [
         ...(message.parts > 1 ? ["promiseInParts"] : []),
@@ -91,7 +104,6 @@ export function casesOfMessage(message: Message): readonly string[] {
       return message.preVote ? ["preVote"] : [];
     case "catchUpReply":
     case "snapshotAck":
-    case "readIndexReply":
     case "linkReport":
     case "padding":
     case "genesis":

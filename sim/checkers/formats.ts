@@ -15,12 +15,17 @@ const FORMAT_FILE = "synod-format";
 /** A snapshot file names its format this many bytes before its end (docs/internals/storage.md). */
 const SNAPSHOT_FORMAT_BACK = 12;
 
-/** The highest level that a message, record or configuration names anywhere; 0 if it names none. */
+/** The fields of messages that a later level has added, and that level. */
+const ADDED_AT: Readonly<Record<string, number>> = { syncedChain: 14, isOpen: 14 };
+
+/** The highest level that a message, record or configuration names anywhere, or needs for a field; 0 if there is none. */
 export function levelNamedIn(value: unknown): number {
   if (!(value instanceof Object) || value instanceof Uint8Array) {
     return 0;
   }
-  const levels = Object.entries(value).map(([name, field]) => (name === "level" || name === "peerVersion" ? field : levelNamedIn(field)));
+  const levels = Object.entries(value).map(([name, field]) =>
+    name === "level" || name === "peerVersion" ? field : (ADDED_AT[name] ?? levelNamedIn(field)),
+  );
   return Math.max(0, ...levels);
 }
 

@@ -10,7 +10,7 @@ import type { History } from "../../src/paxos/testing/invariants/cluster.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Machine } from "../cluster/machine.ts";
 import { type Observer, Violation } from "../observer.ts";
-import { NEXT_LEVEL, OLDEST_LEVEL } from "../scenario/scenario.ts";
+import { NEXT_LEVEL, OLDEST_LEVEL, THIS_LEVEL } from "../scenario/scenario.ts";
 import { levelNamedIn, pinnedLevel } from "./formats.ts";
 
 export type LevelAt = (slot: number) => number;
@@ -20,9 +20,9 @@ export function levelIn({ configurations }: History, slot: number): number {
   return configurations.findLast(({ from }) => from <= slot)?.configuration.level ?? OLDEST_LEVEL;
 }
 
-/** Whether a message, record or configuration names the next level, so that the old build cannot read it. */
+/** Whether a message, record or configuration needs a higher level, so that the old build cannot read it. */
 export function isNew(value: unknown): boolean {
-  return levelNamedIn(value) >= NEXT_LEVEL;
+  return levelNamedIn(value) > THIS_LEVEL;
 }
 
 /** Whether the old build would refuse the machine's directory: now, or also after a loss of power. */

@@ -13,7 +13,7 @@ const AWAITS: ReadonlyArray<readonly [Message["kind"], Test]> = [
   ["accepted", isProposing],
   ["nack", (state) => state.candidate !== null || isProposing(state)],
   ["pong", ({ reads, election, stoppingSince }) => reads.rounds.length > 0 || election.preVote !== null || stoppingSince !== null],
-  ["readIndexReply", ({ reads }) => [...reads.local.values()].some(({ index, askedOf }) => index === null && askedOf !== null)],
+  ["readIndexReply", ({ reads }) => [...reads.local.values()].some(({ isAnswered, askedOf }) => !isAnswered && askedOf !== null)],
   ["catchUpReply", ({ catchUp }) => catchUp.asked !== null],
   ["snapshotOffer", ({ catchUp }) => catchUp.asked !== null || catchUp.receiving !== null],
   ["snapshotChunk", ({ catchUp }) => catchUp.receiving !== null],

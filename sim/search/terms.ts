@@ -2,8 +2,9 @@
  * Draws a schedule in terms of office, since single random events almost never add up to an election. In a term the links change, servers
  * restart, old messages arrive, and one replica stands. It then writes, reads or changes the voters, and may lose its links or disk midway.
  */
-import { LEVEL_MAX } from "../../src/base/levels.ts";
+import { LEVEL_MAX, LEVEL_SYNCED_PROPOSE } from "../../src/base/levels.ts";
 import { nextChance, nextInt, type Prng } from "../../src/base/prng.ts";
+import { currentLevel } from "../../src/paxos/replica.ts";
 import { PROMISE_PART_BYTES } from "../../src/paxos/safety/acceptor.ts";
 import { type Filter, matches } from "../../src/paxos/testing/transcript-cluster.ts";
 import { nameOf } from "../../src/paxos/testing/transcript-servers.ts";
@@ -242,7 +243,8 @@ export class Terms {
       this.run(heirs.length > 0 ? `change ${name} moveTieBreak n${this.one(heirs)}` : `change ${name} ${kind} n${replica}`);
     } else {
       const number = this.schedule.commands.filter((command) => command.startsWith("propose")).length;
-      this.run(`propose ${name} ${this.draws("parts", 0.8) ? `bytes=${PROMISE_PART_BYTES / 2 + 1 + number}` : `"v${number}"`}`);
+      const how = currentLevel(state) >= LEVEL_SYNCED_PROPOSE && this.draws("reads", 0.6) ? " synced" : "";
+      this.run(`propose ${name}${how} ${this.draws("parts", 0.8) ? `bytes=${PROMISE_PART_BYTES / 2 + 1 + number}` : `"v${number}"`}`);
     }
     if (this.chance(0.5)) {
       this.aimAt(name);

@@ -26,6 +26,7 @@ import {
   checkReplica,
   checkSettled,
   checkSynced,
+  checkSyncedPropose,
   createHistory,
   entriesOf,
   governing,
@@ -283,6 +284,7 @@ export class ProtocolChecker implements Observer {
     } else if (message.kind === "propose") {
       this.noteEntry(message.slot, message.batch);
       checkProposal(this.history, { ...message, epoch: header.epoch });
+      checkSyncedPropose(this.history, message);
     }
   }
 
