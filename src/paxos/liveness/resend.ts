@@ -17,6 +17,8 @@ import { micros, NOT_DUE, type Peer, type Proposal, type ReplicaState } from "..
 
 const FAILING_MS_MIN = 2;
 const FAILING_MS_MAX = 50;
+/** A synced Propose waits this long for our disk beyond two of its recent syncs, ms. */
+const UNSENT_MS = 3;
 
 /** Starts the resend timer for a voter that was just sent a request. */
 export function expectAnswer(state: ReplicaState, peer: Peer): void {
@@ -123,7 +125,14 @@ export function tickResend(state: ReplicaState, out: Outbox): void {
   if (state.candidate === null && state.coordinator === null) {
     return;
   }
+  const unsent = state.now >= unsentDue(state) ? newestSynced(state) : null;
+  if (unsent !== null) {
+    unsent.isResent = true;
+  }
   for (const peer of otherAcceptors(state)) {
+    if (unsent !== null) {
+      askAgain(state, out, peer, (slot) => slot === unsent.slot);
+    }
     if (state.now >= peer.failingAt) {
       peer.failingAt = NOT_DUE;
       askAgain(state, out, peer, (slot) => peer.failing.has(slot));
@@ -170,18 +179,21 @@ function askAgain(state: ReplicaState, out: Outbox, peer: Peer, isDue: (slot: Sl
   }
 }
 
-/**
- * When a timer must run for the next resend. A Propose is almost always answered, so its resend is left to the ticks, unless it still waits
- * for our disk.
- */
+/** When a synced Propose that still waits for our disk is sent as a plain one. */
+function unsentDue(state: ReplicaState): Micros {
+  const newest = newestSynced(state);
+  const isUnsent = newest !== null && newest.lsn > state.persistedLsn && !newest.isResent;
+  return isUnsent ? newest.sentAt + 2 * state.syncTime + micros(UNSENT_MS) : NOT_DUE;
+}
+
+/** When a timer must run for the next resend. A Propose is almost always answered, so its resend is left to the ticks. */
 export function resendDue(state: ReplicaState): Micros {
-  let due = NOT_DUE;
+  let due = unsentDue(state);
   if (state.candidate !== null || state.coordinator !== null) {
-    const isUrgent = state.candidate !== null || (newestSynced(state)?.lsn ?? 0) > state.persistedLsn;
     for (const voter of currentConfiguration(state).voters) {
       const peer = voter === state.durable.replica ? undefined : peerOf(state, voter);
       if (peer !== undefined) {
-        due = Math.min(due, isUrgent ? peer.resendAt : NOT_DUE, peer.failingAt);
+        due = Math.min(due, state.candidate === null ? NOT_DUE : peer.resendAt, peer.failingAt);
       }
     }
   }

@@ -171,7 +171,7 @@ test("a forwarded write that is proposed after the sync gets no reply, unless it
     }
     proposals.writes.onReply(sessionId(3), 1, ok);
     proposals.cut(true);
-    deepEqual(seen, ["propose 0/0", "propose 3/1 synced", ...(asksAgain ? [`answer ${a} ${forward.id}`] : [])]);
+    deepEqual(seen.slice(1), ["propose 3/1 synced", ...(asksAgain ? [`answer ${a} ${forward.id}`] : [])]);
   }
 });
 

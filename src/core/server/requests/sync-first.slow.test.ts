@@ -86,10 +86,10 @@ test("nor does that of a large put, or of one at the coordinator while nobody wa
 test("if the coordinator's disk stalls, a resend passes it", async () => {
   const scene = await delayedCluster();
   scene.cluster.breakDisks("stall", scene.coordinator);
-  const { roundTrips, synced } = await costOfPut(scene, scene.follower);
-  equal(synced, 0);
-  ok(roundTrips <= 7, `${roundTrips} round trips: two, and about four before the resend`);
-  equal((await costOfPut(scene, scene.follower)).roundTrips, 2);
+  const resent = await costOfPut(scene, scene.follower);
+  ok(resent.roundTrips <= 3, "two, and the waits for the resend and the Inform");
+  const next = await costOfPut(scene, scene.follower);
+  deepEqual([resent.synced, next.synced, next.roundTrips], [0, 0, 2]);
 });
 
 test("a write is read everywhere as soon as its follower has answered it", async () => {
