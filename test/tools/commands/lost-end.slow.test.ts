@@ -88,8 +88,12 @@ test("the note is no damage after the last release has written on, or has forced
     return t.skip(lack);
   }
   await using desk = await Desk.create();
+  // A cluster that this build founds has a level that the release refuses.
+  await desk.serve(server("data", `node ${program}`));
+  await put(desk, 1, 1);
+  await desk.stop();
   await desk.serve(server("data"));
-  await put(desk, 1, 20);
+  await put(desk, 2, 20);
   await desk.stop();
   await desk.serve(server("data", `node ${program}`));
   await put(desk, 21, 22);
