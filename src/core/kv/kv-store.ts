@@ -244,7 +244,10 @@ export interface KvStore {
   /** The keys that a command has changed which is not finished yet. */
   readonly changesUnderWay: number;
 
-  /** Applies a batch of commands to its end, however long that takes. Slots rise. Throws MalformedBytes on a corrupt payload. */
+  /**
+   * Applies a batch of commands to its end, however long that takes. Slots rise. Throws MalformedBytes on a corrupt payload.
+   * The state keeps no view of the payload, which a start overwrites afterwards.
+   */
   applyBatch(slot: number, payload: Uint8Array, sink: ReplySink, level?: number): void;
   /**
    * The same in slices: after `startBatch`, call `continueBatch` until it returns true. Between slices reads are allowed and see

@@ -56,8 +56,15 @@ export function run(store: KvStore, command: Command, level?: number): Reply {
 
 export function runIn(store: KvStore, request: Request, level?: number): Reply {
   const recorder = new Recorder();
-  store.applyBatch(store.appliedSlot + 1, payloadOf([request]), recorder, level);
+  applyLent(store, { slot: store.appliedSlot + 1, payload: payloadOf([request]), level }, recorder);
   return (recorder.heard[0] as Heard).reply;
+}
+
+/** Applies a copy of the payload and then wipes it, as a start reuses its arrays. So a store that keeps a view fails. */
+export function applyLent(store: KvStore, batch: { slot: number; payload: Uint8Array; level: number | undefined }, sink: ReplySink): void {
+  const lent = new Uint8Array(batch.payload);
+  store.applyBatch(batch.slot, lent, sink, batch.level);
+  lent.fill(0);
 }
 
 export function put(store: KvStore, key: string, value: string): Reply {

@@ -11,7 +11,7 @@ import { type Command, encodeCommand, encodeSigned, type Signature } from "../op
 import type { Reply } from "../operations/reply.ts";
 import { Store } from "../store.ts";
 import { randomKey } from "./generate.ts";
-import { bytes, type Heard, Recorder, type Request } from "./kit.ts";
+import { applyLent, bytes, type Heard, Recorder, type Request } from "./kit.ts";
 
 export function signedPayload(signature: Signature, { session, seq, firstUnacked, command }: Request): Uint8Array {
   const builder = new BatchBuilder();
@@ -28,7 +28,7 @@ export function signedPayload(signature: Signature, { session, seq, firstUnacked
 export function runAs(store: KvStore, caller: Caller, command: Command, more: Partial<Request & Signature> = {}): Reply {
   const request = { session: 0, seq: 1, firstUnacked: 0, command, caller, passwordStamp: stampOf(store.auth, caller), ...more };
   const recorder = new Recorder();
-  store.applyBatch(store.appliedSlot + 1, signedPayload(request, request), recorder, LEVEL_MAX);
+  applyLent(store, { slot: store.appliedSlot + 1, payload: signedPayload(request, request), level: LEVEL_MAX }, recorder);
   return (recorder.heard[0] as Heard).reply;
 }
 

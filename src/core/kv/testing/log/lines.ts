@@ -9,6 +9,7 @@ import { REPLY_BYTES_MAX } from "../../limits.ts";
 import type { Found, OperationResult, Pair } from "../../model.ts";
 import { pairBytesOf, type Reply, type ReplySink } from "../../operations/reply.ts";
 import { eachPair } from "../../operations/reply-pairs.ts";
+import { applyLent } from "../kit.ts";
 import type { Batch } from "./random-log.ts";
 
 export function equalLines(actual: readonly string[], expected: readonly string[], what: string): void {
@@ -88,7 +89,7 @@ export class ReplyLines implements ReplySink {
 export function applyAtOnce(store: KvStore, { slot, payload, level }: Batch): { readonly replies: ReplyLines; readonly events: string[] } {
   const replies = new ReplyLines();
   const follower = store.history(store.revision + 1, true);
-  store.applyBatch(slot, payload, replies, level);
+  applyLent(store, { slot, payload, level }, replies);
   const events = eventLines(follower);
   follower.close();
   return { replies, events };
