@@ -30,7 +30,7 @@ const BLOCKING_MS_MAX = 5;
 
 export class NodeFileSystem implements FileSystem {
   readonly allocate = alignedBytes;
-  /** The pace of durable writes, which are the log's. */
+  /** The pace of durable writes, which are the log's commits and zeros. */
   private readonly pace: FlushPace;
 
   constructor(pace = new FlushPace()) {
@@ -189,7 +189,7 @@ class BlockingFile extends NodeFile {
 
 /**
  * A file of the log. Its writes are on disk when they return, and run on the main thread if the disk is quick. Aligned ones bypass the
- * page cache, which halves their cost: the log is seldom read. Linux keeps the cache consistent with them.
+ * page cache, which saves a third of their CPU time. So a restart and a catch-up read the disk. Linux keeps the cache consistent with them.
  */
 class LogFile extends NodeFile {
   private readonly pace: FlushPace;
