@@ -7,6 +7,7 @@ import { BALLOT_ZERO, formatBallot } from "../../../paxos/terms/ballot.ts";
 import type { Batch } from "../../../paxos/terms/batch.ts";
 import type { Address, Micros } from "../../../paxos/terms/ids.ts";
 import type { Message, Ping } from "../../../paxos/terms/message.ts";
+import { micros, NEVER } from "../../../paxos/terms/state.ts";
 import { describeAddresses, describeMessage, type Naming } from "../../../paxos/views/describe.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { PeerNetwork } from "../../ports/peer-network.ts";
@@ -42,6 +43,8 @@ type Shown = {
   seqs: readonly number[];
   /** The slot of its last Inform. */
   informed: number;
+  /** When an Inform that came alone last named a new slot. */
+  newsAt: Micros;
 };
 
 export class MessageLog {
@@ -104,7 +107,13 @@ export class MessageLog {
     if (!REQUESTS.has(message.kind) && !ANSWERS.has(message.kind)) {
       return null;
     }
-    const shown = this.shown.getOrInsertComputed(asker, () => ({ views: { ordinary: "", preVote: "" }, pingAt: 0, seqs: [], informed: 0 }));
+    const shown = this.shown.getOrInsertComputed(asker, () => ({
+      views: { ordinary: "", preVote: "" },
+      pingAt: 0,
+      seqs: [],
+      informed: 0,
+      newsAt: NEVER,
+    }));
     switch (message.kind) {
       case "ping":
         return this.takePing(shown, message, asker) ? shortened(message) : null;
@@ -114,8 +123,7 @@ export class MessageLog {
         // An empty one only asks whether an earlier Forward is still held.
         return message.payload.length === 0 ? null : `forward ${describeCommands(message.payload)}`;
       case "inform":
-        takeInform(shown, message.inform.decided);
-        return shortened(message);
+        return this.isHeartbeat(shown, message.inform.decided) ? null : shortened(message);
       case "propose": {
         const { inform } = message;
         return shortened(message) + (takeInform(shown, inform.decided) ? `, with ${shortened({ kind: "inform", inform })}` : "");
@@ -125,7 +133,15 @@ export class MessageLog {
     }
   }
 
-  /** Whether the Ping gets a line. An idle cluster sends dozens a second, so those that repeat the last one get none. */
+  /** Whether an Inform only repeats an old one. News may go to one server first, and to all right after. */
+  private isHeartbeat(shown: Shown, decided: number): boolean {
+    const { clock, replica } = this.options;
+    const now = clock.nowMicros();
+    shown.newsAt = takeInform(shown, decided) ? now : shown.newsAt;
+    return now - shown.newsAt > micros(replica.options.pingMs) / 10;
+  }
+
+  /** Whether the Ping gets a line. An idle cluster sends several a second, so those that repeat the last one get none. */
   private takePing(shown: Shown, { seq, coordinator, preVote, hears }: Ping, asker: Address): boolean {
     const now = this.options.clock.nowMicros();
     const sort = preVote ? "preVote" : "ordinary";
