@@ -157,8 +157,8 @@ test("every server refuses what a small follower cannot hold; reads, deletes and
   match(await submit(cluster, large, { kind: "txn", compares: [], success: [nested], failure: [] }), /hold at most 56 KiB/);
   for (let i = 0; i < 20; i++) {
     equal(await cluster.outcomeOf(cluster.put(large, "a", VALUE)), "ok");
-    await cluster.run(50);
-    ok(statsOf(cluster, small).dataBytes <= storeBytesWithin(TINY) + VALUE.length, "history yields within a tick");
+    await cluster.run(110); // a coordinator at rest ticks every 100 ms
+    ok(statsOf(cluster, small).dataBytes <= storeBytesWithin(TINY), "history yields within a tick");
   }
   match(warningsOf(cluster, small), /The data takes 49.3 KiB, and may not grow beyond that/);
   equal(await cluster.outcomeOf(cluster.get(small, "b")), VALUE);
