@@ -227,7 +227,7 @@ function leavesNothing({ kind }: Effect): boolean {
   return kind === "send" || kind === "wake" || kind === "readReady";
 }
 
-const QUIET_MESSAGES = new Set<Message["kind"]>(["ping", "pong", "priority", "accepted", "supportedRead", "readIndexReply"]);
+const QUIET_MESSAGES = new Set<Message["kind"]>(["ping", "pong", "priority", "inform", "accepted", "supportedRead", "readIndexReply"]);
 
 /** Whether the event leaves no work for the end of the turn, unless its effects do. */
 function isQuiet(event: Event): boolean {
