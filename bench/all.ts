@@ -37,7 +37,7 @@ const TRIAL: Pace = {
 };
 const TRIAL_KEYS_MAX = 1000;
 /** A program that takes longer is ended, so that the others still run. */
-const PROGRAM_MS_MAX = 1_200_000;
+const PROGRAM_MS_MAX = 3_600_000;
 const NOT_MEASURED = "Not measured.";
 /** The marks that are not on the page on performance, with their pages relative to docs/. */
 const OTHER_PAGES: Readonly<Record<string, string>> = { headline: "../README", archive: "../bench/results/archiver" };
