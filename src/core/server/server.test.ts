@@ -288,7 +288,7 @@ test("a follower's watcher hears of a write as soon as that is decided, and not 
   for (const i of [at, (at + 1) % 3]) {
     cluster.server(i).watches.watch(everything, 0, { onEvents, onCompacted: () => {}, onEnd: () => {} });
   }
-  await cluster.run(500); // its Pongs say that it is watched
+  await cluster.run(1000); // its tick and its next Pong say that it is watched
   cluster.put(at, "k", "v");
   await cluster.until(() => times.length === 2);
   const [first = 0, second = 0] = times;
