@@ -10,7 +10,7 @@ import { assert } from "../../base/assert.ts";
 import { hasQuorum, isCounted, lifeOf, otherVoters, quorumWithMe } from "../safety/peers.ts";
 import { isLive } from "../safety/suspicion.ts";
 import { compareBallots, equalBallots } from "../terms/ballot.ts";
-import type { Address, Micros, Slot } from "../terms/ids.ts";
+import { type Address, type Micros, type Slot, slot } from "../terms/ids.ts";
 import type { Pong, ReadIndex, ReadIndexReply, SupportedRead } from "../terms/message.ts";
 import { type Outbox, send } from "../terms/outbox.ts";
 import { type Coordinator, micros, NOT_DUE, type Peer, type ReadRequest, type ReadRound, type ReplicaState } from "../terms/state.ts";
@@ -86,9 +86,13 @@ export function onReadIndex(state: ReplicaState, out: Outbox, peer: Peer, read: 
   }
 }
 
-/** No replica has decided a higher slot than this, unless in a higher ballot. */
-function decidedAtMost({ decided }: ReplicaState, { syncedLast }: Coordinator): Slot {
-  return syncedLast > decided ? syncedLast : decided;
+/** No replica has decided a higher slot than this, unless in a higher ballot. A synced Propose that waits for our disk has not left. */
+function decidedAtMost({ decided, persistedLsn }: ReplicaState, { proposals, syncedLast }: Coordinator): Slot {
+  let last = syncedLast;
+  while ((proposals.get(last)?.lsn ?? 0) > persistedLsn) {
+    last = slot(last - 1);
+  }
+  return last > decided ? last : decided;
 }
 
 /** Reads wait until the slots found in phase 1 are decided, and during a handover. */

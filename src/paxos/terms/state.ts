@@ -256,7 +256,7 @@ export type Coordinator = {
   /** The latest proposal, decided or not. It is resent to a voter that never answered it, even when nothing is undecided. */
   newest: Proposal | null;
   proposedBytes: number;
-  /** The highest slot of a synced Propose in this ballot. Up to it, a follower may decide before we do. */
+  /** The highest slot of a synced Propose in this ballot. Once that has left, a follower may decide up to it before we do. */
   syncedLast: Slot;
   /** A configuration entry was proposed: nothing may follow it in this ballot. */
   isClosed: boolean;
