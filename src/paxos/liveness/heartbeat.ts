@@ -16,7 +16,7 @@ import { isAtRest } from "./rest.ts";
  * The longest time between two Pings to everybody, ms. Pongs tell the coordinator of full disks, so it asks more often.
  * Each has room for timers that are a little late. Links take a longer silence for an outage (src/core/links/peer-link.ts).
  */
-const QUIET_MS = { coordinator: 550, follower: 1000 } as const;
+export const QUIET_MS = { coordinator: 550, follower: 1000 } as const;
 /** From this level on, every server takes an Inform for a heartbeat. */
 const LEVEL_INFORM_HEARTBEAT = 14;
 

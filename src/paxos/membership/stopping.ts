@@ -3,6 +3,7 @@
  * autopilot changes the voters without its usual wait. Nothing here changes the state.
  */
 import { canShrink } from "../../base/shrinking.ts";
+import { QUIET_MS } from "../liveness/heartbeat.ts";
 import { currentConfiguration } from "../safety/log.ts";
 import { hasQuorum, isCounted, otherVoters, peerOf, policyOf, votes } from "../safety/peers.ts";
 import { isHeard, isLive, isUnresponsive } from "../safety/suspicion.ts";
@@ -51,10 +52,12 @@ function canGoOn(state: ReplicaState, voter: ReplicaId, staying: readonly Replic
  */
 function isConfirmed(state: ReplicaState, voter: ReplicaId): boolean {
   const peer = peerOf(state, voter);
-  return (
-    peer !== undefined &&
-    (hasAnsweredStop(state, peer) ? isHeard(state, peer) : state.now - peer.lastHeard > 2 * micros(state.options.suspectMs))
-  );
+  if (peer === undefined) {
+    return false;
+  }
+  // The coordinator may have left out its Pings for longer than we did.
+  const silentSince = Math.max(peer.lastHeard, peer.excusedAt + micros(QUIET_MS.coordinator));
+  return hasAnsweredStop(state, peer) ? isHeard(state, peer) : state.now - silentSince > 2 * micros(state.options.suspectMs);
 }
 
 function hasAnsweredStop({ stoppingSince, stopPingSeq }: ReplicaState, peer: Peer): boolean {
