@@ -143,7 +143,7 @@ test("a change of the voters prolongs no lease, although it takes a new ballot",
   const granted = cluster.server(at).nowMicros();
   const round = cluster.server(at).term;
   cluster.kill(present(others[0], ""));
-  await cluster.until(() => cluster.server(at).term > round);
+  await cluster.until(() => cluster.server(at).term > round && cluster.coordinator() !== undefined);
   equal(cluster.coordinator(), at);
   await cluster.until(() => !isHeld(cluster, at));
   ok(cluster.server(at).nowMicros() - granted < (TTL_MS + 1000) * 1000);
