@@ -2,6 +2,7 @@
  * What a replica sends when its Ping is due (PROTOCOL §2.1). In a lightly loaded cluster, messages cost more than all other work. So while
  * all is well, most Pings are left out, and the peers count as if they had answered. At the first sign of trouble every Ping is sent again.
  */
+import { LEVEL_INFORM_HEARTBEAT } from "../../base/levels.ts";
 import { currentConfiguration } from "../safety/log.ts";
 import { currentLevel, isCounted, peerOf, votes } from "../safety/peers.ts";
 import { ownDisk } from "../safety/suspicion.ts";
@@ -17,8 +18,6 @@ import { isAtRest } from "./rest.ts";
  * Each has room for timers that are a little late. Links take a longer silence for an outage (src/core/links/peer-link.ts).
  */
 export const QUIET_MS = { coordinator: 550, follower: 1000 } as const;
-/** From this level on, every server takes an Inform for a heartbeat. */
-const LEVEL_INFORM_HEARTBEAT = 14;
 
 export function sendHeartbeat(state: ReplicaState, out: Outbox): void {
   const { coordinator, now } = state;
