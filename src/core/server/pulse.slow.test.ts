@@ -75,7 +75,7 @@ test("followers at rest replace a silent coordinator within a grant and the long
   }
 });
 
-for (const fault of ["stall", "suspension"]) {
+for (const fault of ["stall", "suspension", "suspension in which the clock is set back"]) {
   test(`replicaStatus advises to start no server between a ${fault} and the next tick`, async () => {
     const { cluster } = await atRest();
     const { host, clock } = cluster.machine(0);
@@ -85,8 +85,9 @@ for (const fault of ["stall", "suspension"]) {
     await cluster.run(7000);
     match(said(), /bring back one of .*\n.*bring back one of /);
     host?.pause();
-    if (fault === "suspension") {
+    if (fault !== "stall") {
       clock.suspend();
+      clock.jumpWall(fault === "suspension" ? 0 : -3_600_000);
     }
     await cluster.start(1);
     await cluster.start(2);

@@ -13,7 +13,7 @@ import type { ReplicaDriver } from "./loop/replica-driver.ts";
 
 /** Ticks in one pingMs while work is under way. */
 const TICKS_PER_PING = 4;
-/** Wall-clock time may run ahead of monotonic time by this much before a suspend is assumed (PROTOCOL §2.4). */
+/** The wall clock may jump by this much before a suspend is assumed (PROTOCOL §2.4). A jump back counts too, because it can hide one. */
 export const CLOCK_GAP_MS = 50;
 
 export type PulseOptions = {
@@ -64,9 +64,9 @@ export class Pulse {
     }
   }
 
-  /** Whether the server has stood still for long, and the tick that tells its replica is yet to come. */
+  /** Whether the server may have stood still for long, and the tick that tells its replica is yet to come. */
   get isOverdue(): boolean {
-    return this.options.clock.wallMillis() - this.dueMs >= LONG_STALL_MS;
+    return this.options.clock.wallMillis() - this.dueMs >= LONG_STALL_MS || this.offsetMs - this.measure() > CLOCK_GAP_MS;
   }
 
   private mayRest(): boolean {
@@ -91,7 +91,7 @@ export class Pulse {
   private beat(): void {
     this.isResting = false;
     const offset = this.measure();
-    if (offset - this.offsetMs > CLOCK_GAP_MS) {
+    if (Math.abs(offset - this.offsetMs) > CLOCK_GAP_MS) {
       this.options.driver.deliver({ kind: "clockGap" }); // the machine may have been suspended
     }
     this.offsetMs = offset;
