@@ -53,3 +53,16 @@ test("any other interval is kept exactly", () => {
   stop();
   deepEqual(times, [750, 1500]);
 });
+
+test("the timer ends although a test has replaced clearInterval since it began", (t) => {
+  const stop = pollEvery(500, () => {});
+  const fake = t.mock.method(globalThis, "clearInterval", () => {});
+  stop();
+  fake.mock.restore();
+  const began = Date.now();
+  const times: number[] = [];
+  const stopNext = pollEvery(1000, () => times.push(Date.now() - began));
+  run(2000);
+  stopNext();
+  deepEqual(times, [1000, 2000]);
+});

@@ -8,7 +8,7 @@ const STEP_MS = 500;
 type Waiting = { steps: number; readonly work: () => void };
 
 const waiting = new Set<Waiting>();
-let timer: NodeJS.Timeout | undefined;
+let stopTimer: (() => void) | undefined;
 
 /**
  * Calls `work` once after `ms`, or up to STEP_MS sooner, unless the function that it returns is called first. A check that plans its next
@@ -21,7 +21,7 @@ export function pollAfter(ms: number, work: () => void): () => void {
   }
   const entry = { steps: ms / STEP_MS, work };
   waiting.add(entry);
-  timer ??= setInterval(step, STEP_MS).unref();
+  stopTimer ??= startTimer();
   return () => {
     waiting.delete(entry);
     stopIfUnused();
@@ -38,6 +38,13 @@ export function pollEvery(ms: number, work: () => void): () => void {
   return () => cancel();
 }
 
+/** The last check of an embedded server may outlive it, and by then a test may have faked `clearInterval`. */
+function startTimer(): () => void {
+  const clear = clearInterval;
+  const timer = setInterval(step, STEP_MS).unref();
+  return () => clear(timer);
+}
+
 function step(): void {
   stopIfUnused(); // not after the work, which may plan its next run only when a file operation has ended
   for (const entry of [...waiting]) {
@@ -49,7 +56,7 @@ function step(): void {
 
 function stopIfUnused(): void {
   if (waiting.size === 0) {
-    clearInterval(timer);
-    timer = undefined;
+    stopTimer?.();
+    stopTimer = undefined;
   }
 }
