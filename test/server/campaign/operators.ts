@@ -38,11 +38,13 @@ export class Operators {
     }
     const replica = Number(status.replicaId);
     server.mayEnd(true);
+    let wasOpen = false; // a refusal says nothing of an earlier request, which may still be on its way
     const answer = await until(
       `the removal of replica ${replica} to be certain`,
       async () => {
         const one = await this.ask(`remove ${replica}`, () => this.client.changeMembers({ kind: "remove", replica }));
-        return one === "open" ? null : one;
+        wasOpen ||= one === "open";
+        return wasOpen && one !== "done" ? null : one;
       },
       CERTAIN_MS,
     );
