@@ -4,6 +4,7 @@
  * would lose the quorum. Requests are idempotent: a change that is already in effect is reported as done.
  */
 
+import { present } from "../../base/assert.ts";
 import { canShrink } from "../../base/shrinking.ts";
 import { REFUSAL_TEXT_MAX } from "../codec/membership-bodies.ts";
 import { followedCoordinator } from "../liveness/grant.ts";
@@ -13,7 +14,7 @@ import { propose } from "../safety/proposer.ts";
 import { isHeard, isUnresponsive } from "../safety/suspicion.ts";
 import { configurationBatch } from "../terms/batch.ts";
 import { type Configuration, rosterEntry } from "../terms/configuration.ts";
-import { address, type ReplicaId, SLOT_ZERO, type Slot } from "../terms/ids.ts";
+import { type Address, address, type ReplicaId, SLOT_ZERO, type Slot } from "../terms/ids.ts";
 import type { Change, ChangeReply, Join, MembershipChange } from "../terms/message.ts";
 import { isNamed, notice, type Outbox, send } from "../terms/outbox.ts";
 import { type ChangeRequest, micros, NEVER, type Peer, type ReplicaState } from "../terms/state.ts";
@@ -70,6 +71,11 @@ function refusalAtDoor(state: ReplicaState): string | null {
 
 /** Queues another server's request. If we are not the coordinator it is dropped, and the sender retries. */
 export function onChange(state: ReplicaState, out: Outbox, peer: Peer, { life, id, change }: Change): void {
+  const refused = state.membership.refused.find(({ asker, reply }) => asker === peer.replica && reply.life === life && reply.id === id);
+  if (refused !== undefined) {
+    send(state, out, [peer.address], refused.reply);
+    return;
+  }
   queueAtCoordinator(state, out, {
     from: { address: peer.address, life },
     id,
@@ -108,9 +114,12 @@ function isSame(a: ChangeRequest, b: ChangeRequest): boolean {
 }
 
 /** The coordinator's answer to a request that waits for it. */
-export function onChangeReply({ membership }: ReplicaState, out: Outbox, { id, slot, refusal }: ChangeReply): void {
-  membership.requests = membership.requests.filter((request) => request.from !== null || request.id !== id);
-  out.push({ kind: "changeDone", id, slot, refusal, isOpen: false });
+export function onChangeReply(state: ReplicaState, out: Outbox, { id, slot, refusal }: ChangeReply): void {
+  const { membership } = state;
+  const asked = membership.requests.find((request) => request.from === null && request.id === id);
+  const request = present(asked, "a ChangeReply is let in while its request waits");
+  membership.requests = membership.requests.filter((other) => other !== request);
+  answer(state, out, request, refusal === null ? { slot } : { refusal });
 }
 
 /** Proposes the next request, or forwards requests to the coordinator. An overdue request is answered with the reason for its wait. */
@@ -156,11 +165,16 @@ function passOnRequests(state: ReplicaState, out: Outbox): void {
       state.membership.requests = state.membership.requests.filter((other) => other !== request);
       answer(state, out, request, { refusal: objectionToLevel(state, request.change.level) ?? waitingFor(state) });
     } else if (request.from === null && state.now - request.askedAt >= micros(ASK_AGAIN_MS)) {
-      request.askedAt = state.now;
-      request.askedOf = coordinator.address;
+      noteAsking(state, request, coordinator.address);
       send(state, out, [coordinator.address], { kind: "change", life: lifeOf(state), id: request.id, change: request.change });
     }
   }
+}
+
+function noteAsking(state: ReplicaState, request: ChangeRequest, coordinator: Address): void {
+  request.wasAskedBefore ||= request.askedAt !== NEVER && request.askedOf !== coordinator;
+  request.askedAt = state.now;
+  request.askedOf = coordinator;
 }
 
 function expireRequests(state: ReplicaState, out: Outbox): void {
@@ -169,7 +183,7 @@ function expireRequests(state: ReplicaState, out: Outbox): void {
     state.membership.requests = state.membership.requests.filter((request) => state.now < request.deadline);
     for (const request of overdue) {
       const isOpen = request.from === null && request.askedAt !== NEVER;
-      answer(state, out, request, { refusal: isOpen ? openText(state) : waitingFor(state), isOpen });
+      answer(state, out, request, { refusal: isOpen ? openText(blockedSentence(state)) : waitingFor(state), isOpen });
     }
   }
 }
@@ -178,7 +192,7 @@ function expireRequests(state: ReplicaState, out: Outbox): void {
 function expireProposed(state: ReplicaState, out: Outbox): void {
   const { membership } = state;
   if (membership.proposed?.from === null && state.now >= membership.proposed.deadline) {
-    answer(state, out, membership.proposed, { refusal: openText(state), isOpen: true });
+    answer(state, out, membership.proposed, { refusal: openText(blockedSentence(state)), isOpen: true });
     membership.proposed = { ...membership.proposed, from: NOBODY };
   }
 }
@@ -187,9 +201,8 @@ function expireProposed(state: ReplicaState, out: Outbox): void {
 const NOBODY = { address: address("nobody:0"), life: 0 } as const;
 
 /** The error text for a change whose outcome is unknown. */
-function openText(state: ReplicaState): string {
-  const reason = blockedSentence(state) ?? "It was not decided in time.";
-  return `Whether the members were changed is not known. ${reason} Look at \`synod member list\`; asking again does no harm.`;
+function openText(reason: string | null): string {
+  return `Whether the members were changed is not known. ${reason ?? "It was not decided in time."} Look at \`synod member list\`; asking again does no harm.`;
 }
 
 /** Why a change has to wait, in a sentence. */
@@ -231,6 +244,7 @@ function take(state: ReplicaState, out: Outbox, request: ChangeRequest): void {
   if (isOutdated(state, request)) {
     return;
   }
+  request.wasAskedBefore ||= request.askedAt !== NEVER;
   const { replica } = state.durable;
   const isLeaving = request.change.kind === "remove" && request.change.replica === replica;
   const result = applyChange(current, request.change, (isLeaving ? mostAdvancedVoter(state) : null) ?? replica);
@@ -319,7 +333,7 @@ export function returnChanges({ membership }: ReplicaState): void {
 
 type Outcome = { readonly slot: Slot } | { readonly refusal: string; readonly isOpen?: boolean };
 
-function answer(state: ReplicaState, out: Outbox, { from, id, change }: ChangeRequest, outcome: Outcome): void {
+function answer(state: ReplicaState, out: Outbox, { from, id, change, wasAskedBefore }: ChangeRequest, outcome: Outcome): void {
   const text = "refusal" in outcome ? outcome.refusal.slice(0, REFUSAL_TEXT_MAX) : null;
   const slot = "slot" in outcome ? outcome.slot : SLOT_ZERO;
   if (change.kind === "join" && from?.life === 0) {
@@ -328,11 +342,29 @@ function answer(state: ReplicaState, out: Outbox, { from, id, change }: ChangeRe
     }
     return; // the new server asks again, and is answered by the configuration that lists it
   }
-  if (from === null) {
-    out.push({ kind: "changeDone", id, slot, refusal: text, isOpen: "refusal" in outcome && outcome.isOpen === true });
+  const isOpen = "refusal" in outcome && outcome.isOpen === true;
+  if (from === null && text !== null && !isOpen && wasAskedBefore) {
+    out.push({
+      kind: "changeDone",
+      id,
+      slot,
+      refusal: openText(`One coordinator did not answer, and the next says: ${text}`),
+      isOpen: true,
+    });
+  } else if (from === null) {
+    out.push({ kind: "changeDone", id, slot, refusal: text, isOpen });
   } else if (from !== NOBODY) {
-    send(state, out, [from.address], { kind: "changeReply", life: from.life, id, slot, refusal: text });
+    sendReply(state, out, from.address, { kind: "changeReply", life: from.life, id, slot, refusal: text });
   }
+}
+
+function sendReply(state: ReplicaState, out: Outbox, to: Address, reply: ChangeReply): void {
+  const { membership, peers } = state;
+  const asker = peers.get(to)?.replica;
+  if (reply.refusal !== null && asker !== undefined) {
+    membership.refused = [...membership.refused, { asker, reply }].slice(-CHANGES_WAITING_MAX);
+  }
+  send(state, out, [to], reply);
 }
 
 /**

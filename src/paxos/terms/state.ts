@@ -26,6 +26,7 @@ import {
 import type { Label } from "./label.ts";
 import {
   type Beginning,
+  type ChangeReply,
   type DiskMemory,
   type DiskState,
   EMPTY_BEGINNING,
@@ -279,6 +280,8 @@ export type ChangeRequest = {
   askedAt: Micros;
   /** The coordinator that was asked, and owes the answer. */
   askedOf: Address | null;
+  /** An earlier coordinator was asked too, and may have proposed it. */
+  wasAskedBefore?: boolean;
 };
 
 /** The membership state that is not in the log. */
@@ -296,6 +299,8 @@ export type Membership = {
   requests: ChangeRequest[];
   /** The request whose entry is proposed and not yet decided. */
   proposed: ChangeRequest | null;
+  /** The latest requests of other servers that were refused. A late copy of one must not make the change after all. */
+  refused: readonly { readonly asker: ReplicaId; readonly reply: ChangeReply }[];
   /** The members that have pinned their disks at `level`. Ours is pinned once `lsn` is synced. Coordinator only. */
   pinning: { readonly level: number; readonly lsn: number; askedAt: Micros; readonly acks: Set<ReplicaId> } | null;
   /** Set once this replica learns of its removal. It stops only when the removal is settled. */
@@ -635,6 +640,7 @@ export function createReplica(options: ReplicaOptions): ReplicaState {
       watched: new Map(),
       requests: [],
       proposed: null,
+      refused: [],
       pinning: null,
       removal: null,
     },
