@@ -212,6 +212,8 @@ export class Nemesis {
       // A server that was removed on purpose comes back only when told to join, not because others list its address.
       const members = this.cluster.others(server.index).map(({ paxosAddress }) => paxosAddress);
       server.start({ electable: `${!fault.promotes}` }, members);
+      // Later starts have no `join`, so it must be a member by then.
+      await until(`server ${server.index} to join`, async () => ((await server.status())?.replicaId ?? 0n) > 0n || null, WHOLE_MS);
       if (fault.promotes) {
         await this.operators.promote(server);
       }
