@@ -4,7 +4,7 @@ import { parseArgs } from "node:util";
 import { etcdToCompare } from "../../test/support/etcd.ts";
 import { fail, flagsOf, numberOf } from "../../test/support/flags.ts";
 import { measuredSynod } from "../../test/support/measured.ts";
-import { tableOf } from "../../test/support/page.ts";
+import { MACHINE_TEXT, tableOf } from "../../test/support/page.ts";
 import { ROOT } from "../../test/support/processes.ts";
 import type { Kind } from "../../test/support/stores.ts";
 import { spread } from "../common/statistics.ts";
@@ -30,8 +30,9 @@ if (flags.help === true) {
 }
 const sizes = (flags.size ?? "0.8").split(",").map((size) => numberOf("size", size, { min: 0.001, max: 12, isWhole: false }));
 const valueBytes = numberOf("value-bytes", flags["value-bytes"] ?? "10000", { min: 1, max: 15_000, isWhole: true });
-const etcd = etcdToCompare()?.program ?? fail("this benchmark needs etcd");
-const programs = { Synod: measuredSynod(resolve(flags.root ?? ROOT)).program, etcd: [etcd] };
+const { program: etcd, version } = etcdToCompare() ?? fail("this benchmark needs etcd");
+const synod = measuredSynod(resolve(flags.root ?? ROOT));
+const programs = { Synod: synod.program, etcd: [etcd] };
 
 /** The medians of each step. One store runs at a time, because the memory may not hold both. */
 async function costsOf(kind: Kind, gigabytes: number): Promise<(step: Step) => Cost> {
@@ -57,3 +58,4 @@ for (const gigabytes of sizes) {
   }
 }
 console.log(tableOf(["step", "GB", "CPU s: Synod / etcd", "ratio", "wait, s"], rows));
+console.log(`\nSynod ${synod.commit} and etcd ${version}.\n${MACHINE_TEXT}`);
