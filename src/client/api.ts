@@ -361,7 +361,7 @@ export interface Transaction<V> {
   /** As `Store.put`: without `lease` and `ttlSeconds`, the key becomes permanent. The time counts from the commit. */
   put(key: Key, value: V, options?: Pick<PutOptions, "lease" | "ttlSeconds">): void;
   delete(key: Key): void;
-  /** Adds a job if the transaction commits, and returns its id. It counts as two writes. */
+  /** As `Queue.add`, if the transaction commits. It counts as two writes, or three with an `id`. */
   add<J>(queue: Queue<J>, value: NoInfer<J>, options?: AddOptions): string;
   /** Applies the writes only if this lock or term is still held; fails with `lost` otherwise. */
   require(held: Lock): void;
@@ -443,34 +443,47 @@ export interface Announcement<V> extends AsyncDisposable {
 
 /** Jobs of type `V`. Each may run more than once, and is completed at most once. */
 export interface Queue<V> {
-  /** Adds a job, and resolves with its id. Inside a transaction use `tx.add`. */
+  /** Adds a job, and resolves with the id that the queue gives it. Inside a transaction use `tx.add`. */
   add(value: V, options?: AddOptions & RequestOptions): Promise<string>;
   /**
    * Takes jobs in order and gives each to `handler`. If that returns, the job is complete. If it throws, the job is tried again later.
-   * An abort of `signal` lets the running handlers finish, and then rejects with its reason. `close()` resolves it at once.
+   * An abort of `signal` lets the running handlers finish, and then rejects with its reason. `close()` hands their jobs back, and
+   * resolves it.
    * @example
    * await db.queue("mails").work(async (job) => console.log(job.value), { concurrency: 10 });
    */
   work(handler: (job: Job<V>) => unknown, options?: WorkOptions): Promise<void>;
   count(options?: RequestOptions): Promise<JobCounts>;
-  /** The jobs that have no try left, oldest first. `after` takes an id. They stay until `retry` or `discard`. */
+  /** The jobs that have no try left or gave up, oldest first. `after` takes an id. They stay until `retry` or `discard`. */
   failed(options?: Pick<ListOptions, "limit" | "reverse" | "after" | keyof RequestOptions>): Pages<FailedJob<V>>;
   /** Puts a failed job back in its first place, with all of its tries. False if there is no such failed job. */
   retry(id: string, options?: RequestOptions): Promise<boolean>;
-  /** Deletes a failed job. False if there is none. */
+  /** Deletes a job that waits or has failed. False if it runs, or is gone. */
   discard(id: string, options?: RequestOptions): Promise<boolean>;
+  /** Retries the jobs that have failed so far, and resolves with their number. `timeoutMs` bounds each of its requests. */
+  retryAll(options?: RequestOptions): Promise<number>;
+  /** The same for `discard`. */
+  discardAll(state: "failed" | "waiting", options?: RequestOptions): Promise<number>;
 }
 export interface AddOptions {
   /** No worker takes the job before its own clock shows this much more than ours does now. Whole milliseconds, default 0. */
   readonly delayMs?: number | undefined;
+  /** Adds the job only once. While the queue remembers this id, a further call adds nothing, and gives the first job's id. */
+  readonly id?: string | undefined;
+  /** How long `id` is remembered after the first call, whatever becomes of the job. Default a day; up to a tenth is added. */
+  readonly rememberSeconds?: number | undefined;
 }
 export interface WorkOptions {
   /** How many jobs this worker runs at once. Default 1. */
   readonly concurrency?: number | undefined;
-  /** How often a job is begun before it is kept as failed. A try whose claim was lost counts. Default 5. */
+  /** This worker claims no job while so many run in all workers together. Default: no limit. */
+  readonly limit?: number | undefined;
+  /** How often a job may fail before it is kept as failed. Default 5. */
   readonly tries?: number | undefined;
   /** The pause after a handler's first failure. It doubles with each try, up to an hour. Milliseconds, default 1,000. */
   readonly retryMs?: number | undefined;
+  /** A try fails after this time. Its signal aborts, and the worker does not wait for the handler any more. Default: no timeout. */
+  readonly timeoutMs?: number | undefined;
   /** How long this worker's jobs wait for another if its process dies. Default 15. It does not limit how long a job runs. */
   readonly ttlSeconds?: number | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -479,7 +492,7 @@ export interface Job<V> {
   /** The same in every try, so other systems can use it to notice a repeat. */
   readonly id: string;
   readonly value: V;
-  /** The number of tries so far, this one included. */
+  /** One more than the tries that have failed. A job that was postponed, handed back or rescued runs again with the same number. */
   readonly tries: number;
   /** Aborts before another worker can have the job, as `Held.signal` does, and at the end of the try. Then it cannot be completed. */
   readonly signal: AbortSignal;
@@ -488,6 +501,10 @@ export interface Job<V> {
    * Rejects with `lost` if the claim is gone. If no call succeeds, the try has failed, even if the handler catches the error.
    */
   complete<T = void>(body?: (tx: Transaction<V>) => Promise<T> | T): Promise<T>;
+  /** Gives up: when the handler ends, the job is kept as failed with this reason, however many tries it has left. */
+  fail(reason: string | Error): void;
+  /** When the handler ends, the job waits until so many milliseconds from now. That costs no try. */
+  postpone(delayMs: number): void;
   /** As `Lock.guard`, for writes before the job is complete. */
   guard<W>(view: Store<W>): Store<W>;
 }
@@ -496,8 +513,10 @@ export interface FailedJob<V> {
   /** `undefined` if the codec refuses it. */
   readonly value: V | undefined;
   readonly tries: number;
-  /** The first 1,000 characters of the last error's message. */
+  /** The first 1,000 characters of the last error's message and those of its causes. */
   readonly error: string;
+  /** By its worker's clock. `undefined` if a worker before 0.10.0 has failed it. */
+  readonly failedAt: Date | undefined;
 }
 export interface JobCounts {
   /** Delayed jobs, and those that wait for their next try, are among them. */

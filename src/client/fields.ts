@@ -66,19 +66,27 @@ export const LIVE: Shape = { ...REQUEST, misplaced: [AS_RANGE, NO_CURSOR, ["a li
 export const HOLD: Shape = { ...REQUEST, known: [...BOUNDS, "ttlSeconds"], vital: { ttlSeconds: TTL } };
 export const ADD: Shape = {
   ...REQUEST,
-  known: [...BOUNDS, "delayMs"],
-  vital: { delayMs: ["delay", "delaySeconds", "after", "startAfter", "at", "runAt"] },
+  known: [...BOUNDS, "delayMs", "id", "rememberSeconds"],
+  vital: {
+    delayMs: ["delay", "delaySeconds", "after", "startAfter", "at", "runAt"],
+    id: ["jobId", "key", "jobKey", "singletonKey", "deduplication", "deduplicationId", "idempotencyKey"],
+    rememberSeconds: ["rememberMs", "singletonSeconds"],
+  },
   misplaced: [
     ["tries and their pauses are options of work", "tries", "attempts", "retries", "retryMs", "backoff"],
-    ["to add a job only once, store a receipt in the same transaction", "id", "jobId", "key"],
     ["a queue has no priorities, schedules or expiry", "priority", "repeat", "cron", "ttlSeconds", "lease", ...TTL],
   ],
 };
 export const WORK: Shape = {
   ...REQUEST,
-  known: ["signal", "concurrency", "tries", "retryMs", "ttlSeconds"],
-  vital: { tries: ["attempts", "maxAttempts", "maxTries", "retries", "maxRetries"], retryMs: ["backoff", "retryDelay"], ttlSeconds: TTL },
-  misplaced: [["a job has no time limit; give the handler's calls AbortSignal.timeout", "timeoutMs"]],
+  known: [...BOUNDS, "concurrency", "limit", "tries", "retryMs", "ttlSeconds"],
+  vital: {
+    tries: ["attempts", "maxAttempts", "maxTries", "retries", "maxRetries"],
+    retryMs: ["backoff", "retryDelay"],
+    ttlSeconds: TTL,
+    limit: ["globalConcurrency"],
+    timeoutMs: ["timeout", "timeoutSeconds", "expireInSeconds"],
+  },
 };
 export const LIST_JOBS: Shape = { ...REQUEST, known: [...BOUNDS, ...LIST_STEP.known], vital: { ...ORDER, after: AFTER } };
 export const WATCH: Shape = {

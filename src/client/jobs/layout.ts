@@ -1,20 +1,14 @@
 /**
- * The keys of a work queue, under `NAME/`. A job has its value under `values/ID`, and exactly one further key, which says where it stands:
+ * The keys of a work queue, under `NAME/`. A job has its value under `values/ID`, and exactly one further key, its place:
  *
  *     waiting/now/ID           may be taken
  *     waiting/later/DUE/ID     may be taken from the time DUE on
  *     running/WORKER/ID        is claimed
- *     failed/ID                has no try left
+ *     failed/ID                waits for an operator
  *
- * That key holds the number of tries that have begun, and for a failed job the last error. An id begins with the time when the job was
- * added, so keys sort in the order of their turn. `workers/WORKER` and `line/WORKER/N` belong to the lease of a worker, which is its name.
+ * A place holds `TRIES[,LOST[,FAILED_AT ERROR]]`. An id begins with the time when the job was first due, so places sort in the order of
+ * their turn. `workers/WORKER` belongs to the lease of a worker, which is its name. `ids/ID` remembers an id that was given to `add`.
  */
-import type { AddOptions, Queue } from "../api.ts";
-import { checkWhole, invalid } from "../checks.ts";
-import type { Core } from "../core.ts";
-import { StoreError } from "../error.ts";
-import { ADD, checked } from "../fields.ts";
-import { runtime } from "../runtime.ts";
 import type { Scope } from "../scope.ts";
 import type { KeyValue } from "../wire/etcd.ts";
 import { asBuffer } from "../wire/keys.ts";
@@ -26,94 +20,95 @@ export const LATER = `${WAITING}later/`;
 export const RUNNING = "running/";
 export const FAILED = "failed/";
 export const WORKERS = "workers/";
-export const LINE = "line/";
+export const IDS = "ids/";
 
-/** Times are microseconds since 1970, in so many digits. */
+/** Times in keys are microseconds since 1970, in so many digits. */
 const TIME_DIGITS = 16;
-/** A hundred years. Such a time still has `TIME_DIGITS`, and is exact. */
-const DELAY_MS_MAX = 100 * 365 * 24 * 3600 * 1000;
-const ID = /^\d{16}-[0-9a-z]+$/;
-const ERROR_LENGTH_MAX = 1000;
+const PLACE_NAME = /^(?:waiting\/now|waiting\/later\/(\d{16})|running\/([0-9a-f]{16})|failed)\/(\d{16}-[0-9a-z]+)$/;
+const PLACE_VALUE = /^(\d{1,15})(?:,(\d{1,15}))?(?:,(\d{1,15}))?(?: (.*))?$/s;
 
-export type Pair = { readonly key: Uint8Array; readonly value: Uint8Array };
-/** Where a job stands, as its key and that key's value tell it. */
-export type Standing = { readonly id: string; readonly tries: number };
+export type State = "waiting" | "running" | "failed";
 
-/** How often a job is begun, and the pause after its first failure. */
-export type Retries = { readonly tries: number; readonly retryMs: number };
+/** Where a job stands. */
+export type Place = {
+  readonly state: State;
+  readonly id: string;
+  /** The tries that count against the job. A running job's try is among them. */
+  readonly tries: number;
+  /** The claims in a row that ended without a word from their worker. */
+  readonly lost: number;
+  /** Only for a waiting job that is delayed. */
+  readonly dueAtUs?: number | undefined;
+  /** Only for a running job. */
+  readonly worker?: string | undefined;
+  /** These two only for a failed job. */
+  readonly failedAtMs?: number | undefined;
+  readonly error?: string | undefined;
+};
 
-/** The scope `NAME/` of each queue. */
-export const queueScopes = new WeakMap<object, unknown>();
+/** A place that the store has had, with its key inside the queue and the revision that wrote it. */
+export type StoredPlace = Place & { readonly name: string; readonly revision: number };
 
-export function scopeOfQueue<V>(core: Core, queue: Queue<V>): Scope<V> {
-  const scope = queueScopes.get(queue) as Scope<V> | undefined;
-  if (scope?.core !== core) {
-    throw invalid("the queue", queue, "the result of `db.queue(name)` of the same client");
+/** The key of a place, inside the queue. */
+export function nameOf({ state, id, dueAtUs, worker }: Place): string {
+  switch (state) {
+    case "waiting":
+      return dueAtUs === undefined ? NOW + id : `${LATER}${timeText(dueAtUs)}/${id}`;
+    case "running":
+      return `${RUNNING}${worker}/${id}`;
+    case "failed":
+      return FAILED + id;
   }
-  return scope;
 }
 
-/** The id and the keys of a new job. */
-export function newJob<V>(scope: Scope<V>, value: V, options: AddOptions): { readonly id: string; readonly pairs: readonly Pair[] } {
-  const delayMs = checkWhole("delayMs", checked(ADD, options).delayMs, 0) ?? 0;
-  if (delayMs > DELAY_MS_MAX) {
-    throw invalid("delayMs", delayMs, "a delay of at most 100 years");
+export function pairOf(scope: Scope<unknown>, place: Place): Pick<KeyValue, "key" | "value"> {
+  const { state, tries, lost, failedAtMs, error } = place;
+  const counts = lost === 0 ? `${tries}` : `${tries},${lost}`;
+  return { key: scope.key(nameOf(place)), value: Buffer.from(state === "failed" ? `${tries},${lost},${failedAtMs} ${error}` : counts) };
+}
+
+/** Undefined for a stray key: somebody's data, which must be neither moved nor counted. */
+export function placeOf(scope: Scope<unknown>, pair: Pick<KeyValue, "key" | "value" | "modRevision">): StoredPlace | undefined {
+  const name = scope.nameOf(pair.key);
+  const [, due, worker, id] = PLACE_NAME.exec(name) ?? [];
+  const [, tries, lost = 0, failedAt, error] = PLACE_VALUE.exec(asBuffer(pair.value).toString()) ?? [];
+  if (id === undefined || tries === undefined || (worker !== undefined && Number(tries) === 0)) {
+    return undefined;
   }
-  const { core } = scope;
-  core.lastJobAtUs = Math.max(core.lastJobAtUs + 1, Math.floor(runtime.wallMs() * 1000)); // a clock that is set back keeps the order
-  const id = `${digitsOf(core.lastJobAtUs)}-${Math.floor(runtime.random() * Number.MAX_SAFE_INTEGER).toString(36)}`;
-  return { id, pairs: [scope.pair(VALUES + id, value), waiting(scope, { id, tries: 0 }, delayMs)] };
+  return {
+    state: worker !== undefined ? "running" : name.startsWith(FAILED) ? "failed" : "waiting",
+    id,
+    tries: Number(tries),
+    lost: Number(lost),
+    dueAtUs: due === undefined ? undefined : Number(due),
+    worker,
+    failedAtMs: failedAt === undefined ? undefined : Number(failedAt),
+    error,
+    name,
+    revision: pair.modRevision,
+  };
 }
 
-export function waiting(scope: Scope<unknown>, { id, tries }: Standing, delayMs = 0): Pair {
-  const folder = delayMs === 0 ? NOW : `${LATER}${timeText(runtime.wallMs() + delayMs)}/`;
-  return { key: scope.key(folder + id), value: Buffer.from(`${tries}`) };
+export function placesOf(scope: Scope<unknown>, pairs: readonly KeyValue[]): readonly StoredPlace[] {
+  return pairs.flatMap((pair) => placeOf(scope, pair) ?? []);
 }
 
-export function running(scope: Scope<unknown>, { id, tries }: Standing, worker: string): Pair {
-  return { key: scope.key(`${RUNNING}${worker}/${id}`), value: Buffer.from(`${tries}`) };
+/** The time by which a waiting job has its turn. */
+export function turnAtUs({ id, dueAtUs }: Pick<Place, "id" | "dueAtUs">): number {
+  return dueAtUs ?? Number(id.slice(0, TIME_DIGITS));
 }
 
-export function failed(scope: Scope<unknown>, { id, tries }: Standing, error: string): Pair {
-  return { key: scope.key(FAILED + id), value: Buffer.from(`${tries} ${error.slice(0, ERROR_LENGTH_MAX)}`) };
+/** `random` is from 0 to below 1. */
+export function newId(dueAtUs: number, random: number): string {
+  return `${timeText(dueAtUs)}-${Math.floor(random * Number.MAX_SAFE_INTEGER).toString(36)}`;
 }
 
-/** Throws for somebody's data, which a worker would otherwise move and overwrite. */
-export function standingOf({ key, value }: Pair): Standing {
-  const id = partOf(key, -1);
-  const tries = Number.parseInt(asBuffer(value).toString(), 10);
-  if (!ID.test(id) || Number.isNaN(tries)) {
-    throw new StoreError(`the key '${asBuffer(key)}' is no job; choose a name for the queue with no data under NAME/`, { code: "refused" });
-  }
-  return { id, tries };
-}
-
-export function errorOf({ value }: Pair): string {
-  return asBuffer(value).toString("utf8", value.indexOf(" ".charCodeAt(0)) + 1);
-}
-
-/** A part of a key between slashes, counted from the end. */
-export function partOf(key: Uint8Array, index: -1 | -2): string {
-  return asBuffer(key).toString("latin1").split("/").at(index) ?? "";
-}
-
-/** The time, in milliseconds, by which a waiting job has its turn, and whether it may be taken before that. */
-export function turnOf(scope: Scope<unknown>, { key }: Pick<KeyValue, "key">): { readonly atMs: number; readonly isDelayed: boolean } {
-  const name = scope.nameOf(key);
-  const isDelayed = name.startsWith(LATER);
-  return { atMs: Number.parseInt(name.slice((isDelayed ? LATER : NOW).length), 10) / 1000, isDelayed };
-}
-
-/** The time, in milliseconds, with which the id of a job begins. */
-export function addedAtMs({ key }: Pick<KeyValue, "key">): number {
-  return Number.parseInt(partOf(key, -1), 10) / 1000;
+/** The random part of an id. */
+export function lotOf(id: string): number {
+  return Number.parseInt(id.slice(TIME_DIGITS + 1).slice(-6), 36);
 }
 
 /** A time as it stands in keys. */
-export function timeText(timeMs: number): string {
-  return digitsOf(Math.min(Number.MAX_SAFE_INTEGER, Math.ceil(timeMs) * 1000));
-}
-
-function digitsOf(timeUs: number): string {
-  return `${timeUs}`.padStart(TIME_DIGITS, "0");
+export function timeText(timeUs: number): string {
+  return `${Math.min(Number.MAX_SAFE_INTEGER, timeUs)}`.padStart(TIME_DIGITS, "0");
 }

@@ -1,97 +1,174 @@
-/** One try of one job: its handler, and then its completion or failure. A job whose work may be unfinished must never be completed. */
-import { isError } from "../../base/errors.ts";
+/** One try of one job: runs its handler, and finds the move that ends the claim. A job whose work may be unfinished is never completed. */
 import type { Job, Transaction } from "../api.ts";
 import { StoreError } from "../error.ts";
+import { runtime } from "../runtime.ts";
 import type { Scope } from "../scope.ts";
-import { commit, GuardLost, type Operation } from "../store/commit.ts";
+import { type Guard, GuardLost } from "../store/commit.ts";
 import { transact } from "../store/transact.ts";
 import { guardedView } from "../store/views.ts";
-import { linkedTo } from "../waiting.ts";
+import { insist, linkedTo, NEVER } from "../waiting.ts";
 import { KV } from "../wire/etcd.ts";
 import { asBuffer } from "../wire/keys.ts";
-import { failed, type Retries, VALUES, waiting } from "./layout.ts";
-import type { Member } from "./member.ts";
-import type { Claim } from "./taker.ts";
+import { checkDelay } from "./adding.ts";
+import { explain } from "./explain.ts";
+import { type StoredPlace, VALUES } from "./layout.ts";
+import { complete, fail, giveUp, handBack, type Move, postpone, type Retries } from "./moves.ts";
+import type { Registration } from "./registration.ts";
 
-/** What a worker does with each job. `home` is the scope of the view in which the queue was named. */
-export type Task<V> = Retries & { readonly home: Scope<V>; readonly handler: (job: Job<V>) => unknown };
+/** What a worker does with each job. */
+export type Task<V> = Retries & {
+  /** The scope of the view in which the queue was named. */
+  readonly home: Scope<V>;
+  readonly handler: (job: Job<V>) => unknown;
+  readonly timeoutMs: number | undefined;
+  /** Aborts when the worker shall take no more jobs. */
+  readonly stop: AbortSignal;
+  /** Whether to repeat a request after this failure. */
+  waitsOut(error: unknown): boolean;
+};
 
 type Body<V, T> = (tx: Transaction<V>) => Promise<T> | T;
 
-/** Pauses between tries stop doubling here. */
-const RETRY_MS_MAX = 3600 * 1000;
+/** Shared, because an error's stack costs as much as the rest of a try. */
+const OVER = new StoreError("the job is over", { code: "lost", outcome: "unknown" });
 
 export class JobRun<V> {
+  readonly place: StoredPlace;
+  isComplete = false;
   private readonly task: Task<V>;
-  private readonly member: Member<V>;
-  private readonly claim: Claim;
-  private readonly valueKey: Uint8Array;
+  private readonly registration: Registration<V>;
+  private readonly claim: Guard;
   private readonly controller: AbortController;
   /** The handler's last call of `complete`. */
   private completion: Promise<unknown> | undefined;
-  private isComplete = false;
-  private hasReturned = false;
+  /** The move that the handler has asked for, by `fail` or `postpone`. */
+  private request: Move | undefined;
+  private isOver = false;
 
-  constructor(task: Task<V>, member: Member<V>, claim: Claim) {
+  constructor(task: Task<V>, registration: Registration<V>, place: StoredPlace) {
     this.task = task;
-    this.member = member;
-    this.claim = claim;
-    this.valueKey = member.scope.key(VALUES + claim.id);
-    this.controller = linkedTo(member.lease.signal);
+    this.registration = registration;
+    this.place = place;
+    this.claim = { key: registration.scope.key(place.name), fence: place.revision };
+    this.controller = linkedTo(registration.lease.signal);
   }
 
-  /** Rejects if it could not record how the try ended. */
-  async run(): Promise<void> {
-    const { member, claim, valueKey } = this;
-    const letGo = member.hold(claim, () => this.completion ?? this.controller.abort(new GuardLost(claim)));
+  /** `stored` is the job's value, if it was read already. Resolves without a move if the job is complete, or its claim is lost. */
+  async run(stored: Uint8Array | undefined): Promise<Move | undefined> {
+    const { task, place } = this;
     try {
-      const [stored] = (await member.insist((options) => member.scope.core.caller.read(KV.range, { key: valueKey }, options))).kvs;
-      const failure = await this.handle(stored?.value).then(
-        () => undefined,
-        (error: unknown) => ({ error }),
-      );
-      if (failure !== undefined) {
-        await this.fail(failure.error);
-      } else if (this.completion === undefined) {
-        await this.settle({ requestDeleteRange: { key: valueKey } });
+      const value = stored ?? (await this.readValue());
+      const failure = await this.withinTime(this.handle(value));
+      if (this.isComplete) {
+        return void (failure && this.report("threw after it was completed", failure.error));
       }
+      if (failure?.isTimeout !== true && this.signal.aborted) {
+        return undefined; // the handler has likely ended for that reason
+      }
+      if (this.request?.to?.error !== undefined) {
+        this.report("gave up", this.request.to.error);
+      }
+      if (this.request !== undefined || failure === undefined) {
+        return this.request ?? complete(place);
+      }
+      if (task.stop.aborted && failure.isTimeout !== true) {
+        return this.afterStop(failure.error);
+      }
+      return fail(place, task, this.report(`failed in try ${place.tries} of ${task.tries}`, failure.error));
     } finally {
-      letGo();
-      this.controller.abort(new StoreError("the job is over", { code: "lost", outcome: "unknown" }));
+      this.controller.abort(OVER);
     }
+  }
+
+  /** The store does not have the claim. Returns whether that is news, which it is not if the handler may have completed the job. */
+  onGone(): boolean {
+    const isNews = this.completion === undefined && !this.controller.signal.aborted;
+    if (isNews) {
+      this.controller.abort(new GuardLost(this.claim));
+    }
+    return isNews;
+  }
+
+  private get signal(): AbortSignal {
+    void this.registration.lease.signal; // looks at the clock
+    return this.controller.signal;
+  }
+
+  private get valueKey(): Uint8Array {
+    return this.registration.scope.key(VALUES + this.place.id);
+  }
+
+  private async readValue(): Promise<Uint8Array | undefined> {
+    const { scope, lease } = this.registration;
+    const bounds = { endsAt: NEVER, signal: lease.signal };
+    const { kvs } = await insist(() => scope.core.caller.read(KV.range, { key: this.valueKey }, bounds), bounds, this.task.waitsOut);
+    return kvs[0]?.value;
+  }
+
+  /** Resolves with the failure of `work`, if any. After the timeout the handler is left to itself. */
+  private withinTime(work: Promise<void>): Promise<{ readonly error: unknown; readonly isTimeout?: true } | undefined> {
+    const { timeoutMs = NEVER } = this.task;
+    return new Promise((resolve) => {
+      const timer = runtime.timerAt(runtime.steadyMs() + timeoutMs, () => {
+        const error = new StoreError(`its handler ran for longer than timeoutMs, ${timeoutMs} ms`, { code: "timeout", outcome: "unknown" });
+        resolve(this.signal.aborted ? { error } : { error, isTimeout: true });
+        this.isOver = true;
+        this.controller.abort(error);
+      });
+      void work
+        .then(
+          () => resolve(undefined),
+          (error: unknown) => resolve({ error }),
+        )
+        .then(timer.cancel);
+    });
   }
 
   /** A handler that catches the failure of `complete`, or does not wait for it, has not stored its result. */
   private async handle(value: Uint8Array | undefined): Promise<void> {
+    const key = this.valueKey;
     if (value === undefined) {
-      throw new StoreError(`the key '${asBuffer(this.valueKey)}' was deleted`, { code: "bad-value" });
+      throw new StoreError(`the key '${asBuffer(key)}' was deleted`, { code: "bad-value" });
     }
     try {
-      await this.task.handler(this.jobOf(this.member.scope.decode({ key: this.valueKey, value })));
+      await this.task.handler(this.jobOf(this.registration.scope.decode({ key, value })));
     } finally {
-      this.hasReturned = true;
+      this.isOver = true;
     }
     await this.completion;
   }
 
   private jobOf(value: V): Job<V> {
-    const { member, claim, controller } = this;
+    const { place, claim } = this;
+    const { scope } = this.registration;
+    const signalNow = (): AbortSignal => this.signal;
     return {
-      id: claim.id,
+      id: place.id,
       value,
-      tries: claim.tries,
+      tries: place.tries,
       get signal() {
-        void member.lease.signal; // looks at the clock
-        return controller.signal;
+        return signalNow();
       },
-      guard: (view) => guardedView(member.scope.core, view, [...member.scope.guards, claim]),
+      guard: (view) => guardedView(scope.core, view, [...scope.guards, claim]),
       complete: (body) => this.onComplete(body),
+      fail: (reason) => this.onRequest(giveUp(place, explain(reason))),
+      postpone: (delayMs) => {
+        checkDelay("the delay", delayMs);
+        this.onRequest(postpone(place, delayMs));
+      },
     };
   }
 
+  private onRequest(move: Move): void {
+    if (this.isOver || this.isComplete || this.request !== undefined) {
+      throw tooLate();
+    }
+    this.request = move;
+  }
+
   private onComplete<T>(body: Body<V, T> = () => undefined as T): Promise<T> {
-    if (this.hasReturned) {
-      return Promise.reject(new StoreError("the job is over; await complete inside its handler", { code: "invalid-argument" }));
+    if (this.isOver || this.request !== undefined) {
+      return Promise.reject(tooLate());
     }
     const completion = this.complete(body);
     this.completion = completion;
@@ -100,16 +177,16 @@ export class JobRun<V> {
   }
 
   private async complete<T>(body: Body<V, T>): Promise<T> {
-    const { member, claim } = this;
-    const scope = this.task.home.guardedBy(member.guard, claim);
+    const { task, claim } = this;
+    const scope = task.home.guardedBy(this.registration.guard, claim);
     let doubt: StoreError | undefined;
     // A commit may be repeated although its outcome is unknown, because the claim lets only one through.
     const waitsOut = (error: unknown): boolean => {
       doubt ??= error instanceof StoreError && error.outcome === "unknown" ? error : undefined;
-      return member.waitsOut(error);
+      return task.waitsOut(error);
     };
     try {
-      const result = await transact(scope, body, { signal: member.lease.signal }, { spent: [claim.key, this.valueKey], waitsOut });
+      const result = await transact(scope, body, { signal: this.signal }, { spent: [claim.key, this.valueKey], waitsOut });
       this.isComplete = true;
       return result;
     } catch (error) {
@@ -117,30 +194,25 @@ export class JobRun<V> {
     }
   }
 
-  private async fail(cause: unknown): Promise<void> {
-    const { task, claim } = this;
-    const { scope, lease } = this.member;
-    lease.signal.throwIfAborted(); // the handler has likely thrown for that reason
-    const doubledMs = Math.min(task.retryMs * 2 ** Math.min(claim.tries - 1, 32), RETRY_MS_MAX);
-    const pauseMs = Math.max(1, task.retryMs, doubledMs); // without any, the job would keep its place in front of the others
-    const error = isError(cause) && typeof cause.message === "string" ? cause.message : describe(cause);
-    const when = this.isComplete ? "after it was completed" : `in try ${claim.tries} of ${task.tries}`;
-    scope.core.warn(new StoreError(`the job '${asBuffer(this.valueKey)}' threw ${when}: ${error}`, { code: "job-failed" }, cause));
-    if (!this.isComplete) {
-      await this.settle({ requestPut: claim.tries < task.tries ? waiting(scope, claim, pauseMs) : failed(scope, claim, error) });
+  /** A handler may throw anything to leave a worker that stops. The stop's own reason is no news. */
+  private afterStop(error: unknown): Move {
+    const { reason } = this.task.stop;
+    if (error !== reason && Object(error).cause !== reason) {
+      this.report("threw while its worker stopped, and waits again", error);
     }
+    return handBack(this.place);
   }
 
-  /** Ends the claim together with `step`. If the claim is gone, an earlier attempt has ended it, or another member will. */
-  private async settle(step: Operation): Promise<void> {
-    const { member, claim } = this;
-    const txn = { success: [{ requestDeleteRange: { key: claim.key } }, step] };
-    await member
-      .insist((options) => commit(member.scope.guardedBy(claim), txn, options))
-      .catch((error: unknown) => (error instanceof GuardLost && error.guard === claim ? undefined : Promise.reject(error)));
+  /** Tells `observe`, and returns the cause as text. */
+  private report(what: string, cause: unknown): string {
+    const text = explain(cause);
+    const message = `the job '${asBuffer(this.valueKey)}' ${what}: ${text}`;
+    this.registration.scope.core.warn(new StoreError(message, { code: "job-failed" }, cause));
+    return text;
   }
 }
 
-function describe(thrown: unknown): string {
-  return typeof thrown === "string" ? thrown : process.getBuiltinModule("node:util").inspect(thrown);
+function tooLate(): StoreError {
+  const advice = "await complete inside its handler, and end a job in only one way";
+  return new StoreError(`the job is over; ${advice}`, { code: "invalid-argument" });
 }

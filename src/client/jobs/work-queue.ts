@@ -3,11 +3,15 @@ import type * as Api from "../api.ts";
 import { invalid } from "../checks.ts";
 import { checked, LIST_JOBS, REQUEST, WORK } from "../fields.ts";
 import type { Scope } from "../scope.ts";
-import { commit, type Operation } from "../store/commit.ts";
+import { commit } from "../store/commit.ts";
 import { pagesOf, readPages } from "../store/reads.ts";
-import { exists } from "../wire/compares.ts";
-import { type KeyValue, KV } from "../wire/etcd.ts";
-import { errorOf, FAILED, newJob, queueScopes, RUNNING, standingOf, VALUES, WAITING, waiting } from "./layout.ts";
+import { createdAt } from "../wire/compares.ts";
+import { KV } from "../wire/etcd.ts";
+import { asBuffer } from "../wire/keys.ts";
+import { newJob, queueScopes } from "./adding.ts";
+import { FAILED, placeOf, placesOf, RUNNING, type StoredPlace, VALUES, WAITING } from "./layout.ts";
+import { discard, retry } from "./moves.ts";
+import { moveAll, moveOne } from "./tending.ts";
 import { work } from "./worker.ts";
 
 /** The values of this many failed jobs are read at once. */
@@ -28,9 +32,11 @@ export class WorkQueue<V> implements Api.Queue<V> {
   }
 
   async add(value: V, options: Api.AddOptions & Api.RequestOptions = {}): Promise<string> {
-    const { id, pairs } = newJob(this.#scope, value, options);
-    await commit(this.#scope, { success: pairs.map((requestPut) => ({ requestPut })) }, options);
-    return id;
+    const { id, puts, receipt } = newJob(this.#scope, value, options);
+    const once = receipt && { compare: [createdAt(receipt, 0)], failure: [{ requestRange: { key: receipt } }] };
+    const { responses } = await commit(this.#scope, { success: puts.map((requestPut) => ({ requestPut })), ...once }, options);
+    const earlier = responses[0]?.responseRange?.kvs[0];
+    return earlier === undefined ? id : asBuffer(earlier.value).toString();
   }
 
   async work(handler: (job: Api.Job<V>) => unknown, options: Api.WorkOptions = {}): Promise<void> {
@@ -56,35 +62,40 @@ export class WorkQueue<V> implements Api.Queue<V> {
   }
 
   async retry(id: string, options: Api.RequestOptions = {}): Promise<boolean> {
-    return await this.#leaveFailed(id, { requestPut: waiting(this.#scope, { id, tries: 0 }) }, options);
+    return await moveOne(this.#scope, { id, mayWait: false }, retry, checked(REQUEST, options));
   }
 
   async discard(id: string, options: Api.RequestOptions = {}): Promise<boolean> {
-    return await this.#leaveFailed(id, { requestDeleteRange: { key: this.#scope.key(VALUES + id) } }, options);
+    return await moveOne(this.#scope, { id, mayWait: true }, discard, checked(REQUEST, options));
   }
 
-  async #leaveFailed(id: string, step: Operation, options: Api.RequestOptions): Promise<boolean> {
-    if (typeof id !== "string") {
-      throw invalid("the id", id, "the `id` of a failed job");
+  async retryAll(options: Api.RequestOptions = {}): Promise<number> {
+    return await moveAll(this.#scope, FAILED, retry, checked(REQUEST, options));
+  }
+
+  async discardAll(state: "failed" | "waiting", options: Api.RequestOptions = {}): Promise<number> {
+    if (state !== "failed" && state !== "waiting") {
+      throw invalid("the state", state, '"failed" or "waiting"');
     }
-    const key = this.#scope.key(FAILED + id);
-    const txn = { compare: [exists(key)], success: [{ requestDeleteRange: { key } }, step] };
-    return (await commit(this.#scope, txn, checked(REQUEST, options))).succeeded;
+    return await moveAll(this.#scope, state === "failed" ? FAILED : WAITING, discard, checked(REQUEST, options));
   }
 
   async *#readFailed(options: Api.ListOptions): AsyncGenerator<{ readonly pairs: ReadonlyArray<Api.FailedJob<V>> }> {
-    const span = this.#scope.under(FAILED).listed({ prefix: "" }, options);
-    for await (const { pairs, revision } of readPages(this.#scope.core.caller, span, options)) {
+    const scope = this.#scope;
+    const span = scope.under(FAILED).listed({ prefix: "" }, options);
+    for await (const { pairs, revision } of readPages(scope.core.caller, span, options, (pair) => placeOf(scope, pair) !== undefined)) {
       for (let at = 0; at < pairs.length; at += READ_TOGETHER) {
-        yield { pairs: await Promise.all(pairs.slice(at, at + READ_TOGETHER).map((pair) => this.#failedJob(pair, revision, options))) };
+        const places = placesOf(scope, pairs.slice(at, at + READ_TOGETHER));
+        yield { pairs: await Promise.all(places.map((place) => this.#failedJob(place, revision, options))) };
       }
     }
   }
 
-  async #failedJob(pair: KeyValue, revision: number, options: Api.RequestOptions): Promise<Api.FailedJob<V>> {
+  async #failedJob(place: StoredPlace, revision: number, options: Api.RequestOptions): Promise<Api.FailedJob<V>> {
     const scope = this.#scope;
-    const { id, tries } = standingOf(pair);
+    const { id, tries, error = "", failedAtMs } = place;
     const [stored] = (await scope.core.caller.read(KV.range, { key: scope.key(VALUES + id), revision }, options)).kvs;
-    return { id, value: stored && scope.canRead(stored.value) ? scope.decode(stored) : undefined, tries, error: errorOf(pair) };
+    const value = stored && scope.canRead(stored.value) ? scope.decode(stored) : undefined;
+    return { id, value, tries, error, failedAt: failedAtMs === undefined ? undefined : new Date(failedAtMs) };
   }
 }

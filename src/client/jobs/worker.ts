@@ -1,48 +1,63 @@
-/** `Queue.work`: keeps a worker's places filled with jobs, and joins the queue again whenever its lease is lost. */
+/** `Queue.work`: joins the queue, and joins it again whenever its lease is lost. */
 import type { WorkOptions } from "../api.ts";
 import { boundsOf } from "../calls/caller.ts";
+import { checkMs } from "../calls/settings.ts";
 import { checkWhole, hasCode } from "../checks.ts";
-import type { StoreError } from "../error.ts";
+import { StoreError } from "../error.ts";
+import { isRefusedForNow, isTurnedAway, Patience } from "../outlast.ts";
+import { runtime } from "../runtime.ts";
 import type { Scope } from "../scope.ts";
 import { GuardLost } from "../store/commit.ts";
 import { backOff, keepAlive, linkedTo, NEVER, waitFor } from "../waiting.ts";
-import { Member, mayPass } from "./member.ts";
-import { JobRun, type Task } from "./run.ts";
-import { Taker } from "./taker.ts";
+import { asBuffer } from "../wire/keys.ts";
+import { Registration } from "./registration.ts";
+import type { Task } from "./run.ts";
+import { Seats } from "./seats.ts";
+import { type Employer, Shift } from "./shift.ts";
 
 const DEFAULT_TRIES = 5;
 const DEFAULT_RETRY_MS = 1000;
+/** An outage ends with the lease. A fence or a full store still renews that, so a worker that stops waits for them only this long. */
+const STOPPING_PATIENCE_MS = 5000;
 
-/** See `Queue.work`. `scope` is that of the queue's keys. */
-export async function work<V>(
-  { scope, ...given }: Pick<Task<V>, "home" | "handler"> & { readonly scope: Scope<V> },
-  options: WorkOptions,
-): Promise<void> {
-  const tries = checkWhole("tries", options.tries, 1) ?? DEFAULT_TRIES;
-  const retryMs = checkWhole("retryMs", options.retryMs, 0) ?? DEFAULT_RETRY_MS;
-  const reason = await keepAlive(new Worker(scope, { ...given, tries, retryMs }, options).run());
-  if (reason !== scope.core.closing.reason || !scope.core.closing.aborted) {
+/** `scope` is that of the queue's keys. */
+type Assignment<V> = Pick<Task<V>, "home" | "handler"> & { readonly scope: Scope<V> };
+
+/** See `Queue.work`. */
+export async function work<V>(assignment: Assignment<V>, options: WorkOptions): Promise<void> {
+  const { core } = assignment.scope;
+  const reason = await keepAlive(new Worker(assignment, options).run());
+  if (core.closing.aborted) {
+    await core.close(); // the program may exit next, so its jobs must have been handed back
+  }
+  if (reason !== core.closing.reason || !core.closing.aborted) {
     throw reason;
   }
 }
 
-class Worker<V> {
+class Worker<V> implements Employer<V> {
+  readonly task: Task<V>;
+  readonly seats: Seats;
+  readonly limit: number | undefined;
+  readonly patience: Patience;
   private readonly scope: Scope<V>;
-  private readonly task: Task<V>;
-  private readonly places: number;
   private readonly ttlSeconds: number | undefined;
   /** Ends the taking of jobs for good. */
   private readonly stop: AbortController;
-  /** Also those of a lease that was lost: their handlers still take up places. They never reject. */
-  private readonly runs = new Set<Promise<void>>();
-  private onFreePlace = (): void => {};
+  private givesUpAt = NEVER;
+  private hasMetStray = false;
 
-  constructor(scope: Scope<V>, task: Task<V>, options: WorkOptions) {
+  constructor({ scope, home, handler }: Assignment<V>, options: WorkOptions) {
+    const tries = checkWhole("tries", options.tries, 1) ?? DEFAULT_TRIES;
+    const retryMs = checkWhole("retryMs", options.retryMs, 0) ?? DEFAULT_RETRY_MS;
+    const timeoutMs = options.timeoutMs === undefined ? undefined : checkMs("timeoutMs", options.timeoutMs);
     this.scope = scope;
-    this.task = task;
-    this.places = checkWhole("concurrency", options.concurrency, 1) ?? 1;
+    this.seats = new Seats(checkWhole("concurrency", options.concurrency, 1) ?? 1);
+    this.limit = checkWhole("limit", options.limit, 1);
     this.ttlSeconds = options.ttlSeconds;
+    this.patience = new Patience(scope.core, `the worker of '${asBuffer(scope.prefix)}'`);
     this.stop = linkedTo(boundsOf({ signal: options.signal }).signal, scope.core.closing);
+    this.task = { home, handler, tries, retryMs, timeoutMs, stop: this.stop.signal, waitsOut: (error) => this.waitsOut(error) };
   }
 
   /** Resolves with the reason to stop, once all handlers have ended. Only the first round fails if no server listens. */
@@ -50,67 +65,42 @@ class Worker<V> {
     const { signal } = this.stop;
     for (let round = 0; !signal.aborted; round++) {
       try {
-        await this.serve(await Member.join(this.scope, { ttlSeconds: this.ttlSeconds, signal }));
+        const shift = new Shift(this, await Registration.join(this.scope, { ttlSeconds: this.ttlSeconds, signal }));
+        await shift.run();
+        await (signal.aborted ? this.untilClosed(shift.release()) : undefined);
       } catch (error) {
-        const isUnreachable = round === 0 && hasCode(error, "connection") && (error as StoreError).outcome === "not-applied";
-        if (isUnreachable || error instanceof GuardLost || !(mayPass(error) || hasCode(error, "lost"))) {
+        if ((round === 0 && isTurnedAway(error)) || error instanceof GuardLost || !(this.waitsOut(error) || hasCode(error, "lost"))) {
           this.stop.abort(error);
         }
         await backOff(round, { endsAt: NEVER, signal });
       }
     }
-    await this.untilClosed(Promise.all(this.runs));
+    await this.untilClosed(this.seats.drained());
     return signal.reason;
   }
 
-  /** Takes jobs until the worker stops or the lease is lost. The lease is given back when their handlers have ended. */
-  private async serve(member: Member<V>): Promise<void> {
-    const { signal } = linkedTo(this.stop.signal, member.lease.signal);
-    await this.fillPlaces(member, signal).catch(
-      (error: unknown) => (signal.aborted && error === signal.reason) || this.onError(member, error),
-    );
-    const released = Promise.all(this.runs).then(() => member.lease.release());
-    if (this.stop.signal.aborted) {
-      await this.untilClosed(released);
+  readonly onStray = (key: Uint8Array): void => {
+    if (!this.hasMetStray) {
+      this.hasMetStray = true;
+      const message = `the key '${asBuffer(key)}' is no job. Workers skip all such keys; keep other data out of '${asBuffer(this.scope.prefix)}'`;
+      this.scope.core.warn(new StoreError(message, { code: "bad-value" }));
     }
+  };
+
+  onFatal(error: unknown): void {
+    this.stop.abort(error);
   }
 
-  private async fillPlaces(member: Member<V>, stop: AbortSignal): Promise<void> {
-    const { task, runs } = this;
-    const onError = (error: unknown): void => this.onError(member, error);
-    member.keepRecovering(await member.recover(task, stop), task).catch(onError);
-    const taker = new Taker(member, stop);
-    while (!stop.aborted) {
-      if (runs.size >= this.places) {
-        await waitFor({ endsAt: NEVER, signal: stop }, (wake) => {
-          this.onFreePlace = wake;
-        });
-        continue;
-      }
-      for (const claim of await taker.take(this.places - runs.size)) {
-        const run = new JobRun(task, member, claim)
-          .run()
-          .catch(onError)
-          .then(() => {
-            runs.delete(run);
-            this.onFreePlace();
-          });
-        runs.add(run);
-      }
+  private waitsOut(error: unknown): boolean {
+    if (this.stop.signal.aborted && isRefusedForNow(error)) {
+      this.givesUpAt = Math.min(this.givesUpAt, runtime.steadyMs() + STOPPING_PATIENCE_MS);
+      return runtime.steadyMs() < this.givesUpAt && this.patience.waitsOut(error);
     }
+    return this.patience.waitsOut(error);
   }
 
   /** After `close` nothing is left to record, so a handler that ignores its signal is not waited for. */
   private untilClosed(work: Promise<unknown>): Promise<void> {
     return waitFor({ endsAt: NEVER, signal: this.scope.core.closing }, (wake) => void work.then(wake));
-  }
-
-  /** A member that is lost is replaced. Any other failure would come again, so it stops the worker. */
-  private onError({ lease }: Member<V>, error: unknown): void {
-    if (hasCode(error, "lost")) {
-      lease.lose("its key was deleted");
-    } else if (!lease.signal.aborted) {
-      this.stop.abort(error);
-    }
   }
 }

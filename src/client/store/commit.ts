@@ -11,7 +11,7 @@ import { asBuffer, idOf } from "../wire/keys.ts";
 export type Guard = { readonly key: Uint8Array; readonly fence: number };
 /** A client, and what must still be held for its writes to be applied. */
 export type Writer = { readonly core: Core; readonly guards: readonly Guard[] };
-export type Operation = Omit<RequestOp, "requestPut" | "requestTxn"> & { readonly requestPut?: Put };
+export type Operation = Omit<RequestOp, "requestPut"> & { readonly requestPut?: Put };
 export type Txn = {
   readonly compare?: readonly Compare[];
   readonly success: readonly Operation[];

@@ -10,12 +10,12 @@ import type { Core } from "../core.ts";
 import { StoreError } from "../error.ts";
 import { checked, LIST_STEP, PUT_STEP } from "../fields.ts";
 import type { Put } from "../hold/ttl-leases.ts";
-import { newJob, scopeOfQueue } from "../jobs/layout.ts";
+import { type NewJob, newJob, scopeOfQueue } from "../jobs/adding.ts";
 import { lifetimeOf, type Scope } from "../scope.ts";
 import { type Bounds, backOff } from "../waiting.ts";
 import { notWrittenAfter, writtenAt } from "../wire/compares.ts";
 import { type Compare, type KeyValue, KV } from "../wire/etcd.ts";
-import { contains, idOf, type Span, spanThrough } from "../wire/keys.ts";
+import { asBuffer, contains, idOf, type Span, spanThrough } from "../wire/keys.ts";
 import { commit, type Guard } from "./commit.ts";
 import { guardOf } from "./plan.ts";
 import { checkSameCluster, type Page, readPages } from "./reads.ts";
@@ -26,6 +26,9 @@ import { afterConflict } from "./writes.ts";
 type Write = Put & { readonly key: Uint8Array };
 /** Pairs, and the revision and cluster at which they were read. */
 type Snapshot = Pick<Page, "pairs" | "revision"> & { readonly clusterId: bigint };
+
+/** The receipts of jobs (`NewJob.receipt`) as the last commit has found them, by their keys. One that is not known is taken as absent. */
+type Receipts = Map<string, KeyValue | undefined>;
 
 /** How the transaction that completes a job differs from others. */
 type Completion = {
@@ -46,8 +49,9 @@ export async function transact<V, T>(
   const bounds = boundsOf(options);
   const patientUntil = core.caller.withDeadline(bounds).endsAt;
   bounds.signal?.throwIfAborted();
+  const receipts: Receipts = new Map();
   for (let conflicts = 1; ; conflicts++) {
-    const run = new Run(core, bounds);
+    const run = new Run(core, bounds, receipts);
     try {
       const result = await body(transactionOf(run, scope));
       for (const key of spent) {
@@ -94,11 +98,7 @@ function transactionOf<V>(run: Run, scope: Scope<V>): Transaction<V> {
     },
     add(queue, value, options = {}) {
       const ofQueue = scopeOfQueue(scope.core, queue);
-      const { id, pairs } = newJob(ofQueue, value, options);
-      for (const pair of pairs) {
-        run.write(pair, [...scope.guards, ...ofQueue.guards]);
-      }
-      return id;
+      return run.add(newJob(ofQueue, value, options), [...scope.guards, ...ofQueue.guards]);
     },
     require: (lock) => run.require([guardOf(lock)]),
     in: (view) => transactionOf(run, scopeOf(scope.core, view)),
@@ -121,9 +121,12 @@ class Run {
   private readonly rangeGuards: Compare[] = [];
   private readonly lockGuards: Guard[] = [];
   private readonly writes = new Map<string, Write>();
+  private readonly receipts: Receipts;
+  private readonly receiptKeys = new Map<string, Uint8Array>();
   private isOver = false;
 
-  constructor(core: Core, bounds: Bounds) {
+  constructor(core: Core, bounds: Bounds, receipts: Receipts) {
+    this.receipts = receipts;
     this.core = core;
     this.bounds = bounds;
   }
@@ -170,6 +173,24 @@ class Run {
     this.writes.set(idOf(write.key), write);
   }
 
+  /** Returns the id of the job, or that of the one which its receipt names. */
+  add({ id, puts, receipt }: NewJob, guards: readonly Guard[]): string {
+    if (receipt !== undefined) {
+      const stored = this.receipts.get(idOf(receipt));
+      const earlier = (stored ?? this.writes.get(idOf(receipt)))?.value;
+      this.receiptKeys.set(idOf(receipt), receipt);
+      this.keyGuards.set(idOf(receipt), writtenAt(receipt, stored?.modRevision ?? 0));
+      if (earlier !== undefined) {
+        this.require(guards);
+        return asBuffer(earlier).toString();
+      }
+    }
+    for (const put of puts) {
+      this.write(put, guards);
+    }
+    return id;
+  }
+
   require(guards: readonly Guard[]): void {
     if (this.isOver) {
       throw new StoreError("the transaction is over; await everything inside its body", { code: "invalid-argument" });
@@ -187,9 +208,14 @@ class Run {
     const txn = {
       compare: [...this.rangeGuards, ...this.keyGuards.values()],
       success: [...writes.values()].map((write) => (write.value === undefined ? { requestDeleteRange: write } : { requestPut: write })),
+      failure: [...this.receiptKeys.values()].map((key) => ({ requestRange: { key } })),
     };
     try {
-      return (await commit({ core, guards: [...guards, ...lockGuards] }, txn, this.bounds)).succeeded;
+      const { succeeded, responses } = await commit({ core, guards: [...guards, ...lockGuards] }, txn, this.bounds);
+      for (const [at, { requestRange }] of (succeeded ? [] : txn.failure).entries()) {
+        this.receipts.set(idOf(requestRange.key), responses[at]?.responseRange?.kvs[0]);
+      }
+      return succeeded;
     } catch (error) {
       this.failures.add(error);
       throw hasServerCode(error, "too-many-operations") ? this.withCounts(error as StoreError) : error;

@@ -122,7 +122,7 @@ const FlatResponseOp = message({
   responsePut: [2, PutResponse, "optional"],
   responseDeleteRange: [3, DeleteRangeResponse, "optional"],
 });
-const InnerTxnResponse = message({ responses: [3, FlatResponseOp, "repeated"] });
+const InnerTxnResponse = message({ succeeded: [2, "bool"], responses: [3, FlatResponseOp, "repeated"] });
 export const ResponseOp = message({ ...FlatResponseOp.fields, responseTxn: [4, InnerTxnResponse, "optional"] });
 export type ResponseOp = Decoded<typeof FlatResponseOp> & Partial<Decoded<typeof ResponseOp>>;
 export const TxnRequest = message({

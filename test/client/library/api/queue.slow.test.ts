@@ -2,52 +2,14 @@
 /** The work queue on Synod and on etcd. The client's seeds run it under faults, and the cookbook's scheduler while processes are killed. */
 import { deepEqual, equal, fail, match, ok, rejects } from "node:assert/strict";
 import { once } from "node:events";
-import { type ClientEvent, connect, type Job, json, type Queue, type WorkOptions } from "../../../../src/client/index.ts";
-import { NOW, queueScopes } from "../../../../src/client/jobs/layout.ts";
-import type { Scope } from "../../../../src/client/scope.ts";
-import { type Status, testOnBoth } from "../../../support/stores.ts";
-import { PATIENCE_MS, pause, within } from "../../../support/wait.ts";
+import { type ClientEvent, connect, type Job, json } from "../../../../src/client/index.ts";
+
+import { PATIENCE_MS, pause } from "../../../support/wait.ts";
 import { eventually, patient } from "../faults/cast.ts";
 import { atOnce, testCases } from "./cases.ts";
+import { EMPTY, gate, numbers, reports, settles, worker } from "./workers.ts";
 
-const EMPTY = { waiting: 0, running: 0, failed: 0 };
-const numbers = (count: number) => Array.from({ length: count }, (_, at) => at);
 const isWrite = (event: ClientEvent) => event.kind === "request" && ["Put", "Txn", "DeleteRange"].includes(event.method);
-
-/** A worker that stops at the end of the block. */
-function worker<V>(queue: Queue<V>, handler: (job: Job<V>) => unknown, options: WorkOptions = {}) {
-  const stop = new AbortController();
-  const ended = rejects(queue.work(handler, { ...options, signal: stop.signal }), { name: "AbortError" });
-  return {
-    [Symbol.asyncDispose]() {
-      stop.abort();
-      return ended;
-    },
-  };
-}
-
-function settles(queue: Queue<unknown>, failed = 0): Promise<void> {
-  return eventually("the jobs to end", async () => JSON.stringify(await queue.count()) === JSON.stringify({ ...EMPTY, failed }));
-}
-
-/** Calls `before` with the start of each read of due jobs, and sends the read afterwards. No server tells where a read has begun. */
-function beforeEachLook(queue: Queue<string>, before: (start: string) => unknown): void {
-  const { caller } = (queueScopes.get(queue) as Scope<string>).core;
-  const read = caller.read.bind(caller);
-  caller.read = async (method, request, options) => {
-    const [, start] = `${Object(request).success?.[0]?.requestRange?.key}`.split(NOW);
-    await (start === undefined ? undefined : before(start));
-    return read(method, request, options);
-  };
-}
-
-function gate() {
-  let open = () => {};
-  const opened = new Promise<void>((resolve) => {
-    open = resolve;
-  });
-  return { open, opened };
-}
 
 testCases("the work queue", {
   async "jobs are taken in order, and leave no key"(db) {
@@ -92,31 +54,35 @@ testCases("the work queue", {
     await eventually("the job with the shortest delay", () => seen[2500] === 2500);
   },
 
-  async "a worker reads behind the jobs that are gone, and still finds one that is put back before them"(db) {
+  async "a job that is put back before a long backlog is taken next, and no page is read twice"(db, { events }) {
     const queue = db.queue("q");
     const old = await queue.add("old");
-    const state = { start: "", hasSeenLast: false, isPutBack: false };
-    beforeEachLook(queue, async (start) => {
-      state.start = start;
-      // The worst moment: the read has its range already, and the watch of an idle worker begins after it.
-      if (state.hasSeenLast && !state.isPutBack) {
-        state.isPutBack = await queue.retry(old);
+    await atOnce(50, () => db.transact((tx) => numbers(60).map(() => tx.add(queue, ""))));
+    const seen: string[] = [];
+    const handler = async ({ value }: Job<string>) => {
+      if (seen.push(value) === 1500) {
+        await queue.retry(old);
       }
-    });
-    const handler = ({ value }: Job<string>) => {
-      state.hasSeenLast ||= value === "last";
-      ok(value !== "old" || state.isPutBack);
+      ok(seen.length > 1);
     };
-    await using _ = worker(queue, handler, { tries: 1 });
-    for (const _rise of [1, 2]) {
-      const gone = await queue.add("");
-      await eventually("a read that begins behind that job", async () => {
-        await queue.add("");
-        return state.start > gone;
-      });
-    }
-    await queue.add("last");
+    await using _ = worker(queue, handler, { tries: 1, concurrency: 20 });
     await settles(queue);
+    ok(seen.lastIndexOf("old") >= 1500 && seen.lastIndexOf("old") < 2500, `it came as job ${seen.lastIndexOf("old")}`);
+    equal(seen.length, 3002);
+    const ranges = events.filter((event) => event.kind === "request" && event.method === "Range").length;
+    ok(ranges < 30, `${ranges} reads of a range`);
+  },
+
+  async "a backlog that grows while the worker is busy is taken whole and in order"(db) {
+    const queue = db.as(json<number>()).queue("q");
+    const [filled, seen] = [gate(), [] as number[]];
+    await using _ = worker(queue, ({ value }) => seen.push(value) && filled.opened, { concurrency: 50 });
+    for (const batch of numbers(80)) {
+      await db.transact((tx) => numbers(60).map((at) => tx.add(queue, 60 * batch + at)));
+    }
+    filled.open();
+    await settles(queue);
+    deepEqual(seen, numbers(4800));
   },
 
   async "an idle worker takes delayed jobs that lay behind those that it has read"(db) {
@@ -215,7 +181,9 @@ testCases("the work queue", {
     await settles(queue, 2);
     const [first = 0, second = 0, third = 0] = triedAt;
     ok(triedAt.length === 3 && second - first >= 100 && third - second >= 200, `${triedAt}`);
-    deepEqual(await queue.failed({ limit: 1 }).toArray(), [{ id, value: "flaky", tries: 3, error: "flaky in try 3" }]);
+    const [kept, ...more] = await queue.failed({ limit: 1 }).toArray();
+    deepEqual([{ ...kept, failedAt: 0 }, more], [{ id, value: "flaky", tries: 3, error: "flaky in try 3", failedAt: 0 }, []]);
+    ok(Number(kept?.failedAt) >= third && Number(kept?.failedAt) <= Date.now());
     deepEqual(
       (await queue.failed({ after: id }).toArray()).map((job) => job.id),
       [other],
@@ -252,12 +220,13 @@ testCases("the work queue", {
     equal(await db.get("result"), "try 3");
   },
 
-  async "a worker that has lost its claim is told, and can write nothing; the job is given out again"(db) {
+  async "a worker that has lost its claim is told, and can write nothing; the job is given out again"(db, { events }) {
     const queue = db.queue("q");
     await queue.add("");
     const isOver = gate();
+    let begun = 0;
     const handler = async (job: Job<string>) => {
-      if (job.tries === 1) {
+      if (++begun === 1) {
         const aborted = once(job.signal, "abort");
         await db.deleteRange({ prefix: "q/workers/" });
         await rejects(
@@ -274,24 +243,41 @@ testCases("the work queue", {
     };
     await using _ = worker(queue, handler, { concurrency: 2 });
     await settles(queue);
-    equal(await db.get("result"), "undefined, try 2");
+    equal(await db.get("result"), "undefined, try 1");
+    match(reports(events, "lost").join(), /^the job '.*' has lost its claim, and may run again: .*its key was deleted/);
   },
 
-  async "a handler that returns because its signal aborted has not completed the job, and lost tries count"(_, { client, servers }) {
+  async "close hands the jobs back at no cost, also those whose handlers return at the abort or never"(_, { client, servers }) {
     const queue = client.queue("closed");
-    await queue.add("");
-    for (const tries of [1, 2]) {
-      const other = patient(servers.endpoints);
-      const handler = (job: Job<string>) => {
-        equal(job.tries, tries);
-        return Promise.all([once(job.signal, "abort"), other.close()]);
-      };
-      await other.queue("closed").work(handler, { tries: 2 });
+    await atOnce(2, (at) => queue.add(`${at}`));
+    for (const _rollout of numbers(4)) {
+      const [other, running] = [patient(servers.endpoints), [] as Array<Job<string>>];
+      const handler = (job: Job<string>) => (running.push(job) === 1 ? once(job.signal, "abort") : new Promise(() => {}));
+      const ended = other.queue("closed").work(handler, { tries: 1, concurrency: 2 });
+      await eventually("both jobs to run together", () => running.length === 2);
+      void other.close();
+      await ended;
+      deepEqual(
+        running.map(({ tries, signal }) => `${tries} ${signal.aborted}`),
+        ["1 true", "1 true"],
+      );
+      deepEqual(await queue.count(), { ...EMPTY, waiting: 2 });
     }
-    await using last = worker(queue, () => {}, { tries: 2 });
-    await settles(queue, 1);
-    match((await queue.failed().toArray())[0]?.error ?? "", /its worker died/);
-    void last;
+  },
+
+  async "a handler that throws to leave a worker that stops hands its job back"(db, { events }) {
+    const queue = db.queue("q");
+    await queue.add("");
+    for (const thrown of [(signal: AbortSignal) => signal.reason, () => new Error("shutting down")]) {
+      const stop = new AbortController();
+      const handler = ({ tries }: Job<string>) => {
+        stop.abort();
+        throw tries === 1 ? thrown(stop.signal) : new Error("a try was counted");
+      };
+      await rejects(queue.work(handler, { tries: 1, signal: stop.signal }), { name: "AbortError" });
+      deepEqual(await queue.count(), { ...EMPTY, waiting: 1 });
+    }
+    match(reports(events, "job-failed").join("\n"), /^the job '.*' threw while its worker stopped, and waits again: shutting down$/);
   },
 
   async "an abort lets running jobs finish, and no more than `concurrency` run"(db) {
@@ -310,17 +296,14 @@ testCases("the work queue", {
   async "a claim whose answer is lost is found again"(_, { client, servers }) {
     const relay = await servers.relay();
     const [queue, seen] = [client.queue("cut"), [] as number[]];
-    const counts = { answered: 0, failed: 0 };
-    const observe = (event: ClientEvent) => {
-      if (event.kind === "request" && event.method === "Txn") {
-        counts[event.error === undefined ? "answered" : "failed"]++;
-        // The first looks for dead workers, and the second for jobs. The claim comes next.
-        void (counts.answered === 2 && counts.failed === 0 && relay.lose("answers"));
-      }
-    };
+    const counts = { failed: 0 };
+    const observe = (event: ClientEvent) => (counts.failed += event.kind === "request" && event.error !== undefined ? 1 : 0);
     await using cut = connect(relay.endpoint, { timeoutMs: 2000, observe });
-    await queue.add("");
+    await queue.add("", { delayMs: 1500 });
     await using one = worker(cut.queue("cut"), ({ tries }) => seen.push(tries), { ttlSeconds: 600 });
+    await eventually("the worker to join", async () => (await client.count({ prefix: "cut/workers/" })) === 1);
+    await pause(700); // it reads the job
+    relay.lose("answers");
     await eventually("the claim to time out", () => counts.failed > 0);
     deepEqual([await queue.count(), seen], [{ ...EMPTY, running: 1 }, []]);
     relay.reset();
@@ -382,35 +365,21 @@ testCases("the work queue", {
     await rejects(ended[0]?.complete() ?? fail(), { message: /await complete inside its handler/ });
   },
 
-  async "a worker refuses somebody's data under its name, and leaves it as it is"(db) {
-    for (const key of ["running/42", "running/host/42", "waiting/now/42", "waiting/later/42"]) {
-      await db.put(`q/${key}`, "7");
-      await rejects(
-        db.queue("q").work(() => fail()),
-        { code: "refused", message: /42' is no job/ },
-      );
-      deepEqual([...(await db.getAll())], [[`q/${key}`, "7"]]);
-      await db.delete(`q/${key}`);
-    }
-  },
-
-  async "jobs that were lost together twice come back apart, and close does not wait for a handler"(_, { client, servers }) {
-    const queue = client.queue("crashing");
+  async "a worker skips somebody's data under its name, says so once, and leaves it as it is"(db, { events }) {
+    const queue = db.queue("q");
+    const folders = ["running/", "running/host/", "waiting/", "waiting/now/", "waiting/later/", "failed/", "workers/"];
+    await Promise.all(folders.map((folder) => db.put(`q/${folder}42`, "7")));
+    await atOnce(20, () => db.transact((tx) => numbers(100).map(() => tx.put(`q/waiting/now/0${Math.random()}`, ""))));
+    const strays = await db.getAll();
     await atOnce(3, () => queue.add(""));
-    const options = { concurrency: 3, retryMs: 3_600_000 };
-    for (const tries of [1, 2]) {
-      const other = patient(servers.endpoints);
-      const ended = other.queue("crashing").work(() => new Promise(() => {}), options);
-      await eventually(
-        "three tries",
-        async () =>
-          (await client.getAll({ prefix: "crashing/running/" }).then((all) => [...all.values()].join())) === `${tries},${tries},${tries}`,
-      );
-      await Promise.all([other.close(), ended]);
+    {
+      let seen = 0;
+      await using _ = worker(queue, () => seen++, { limit: 1 });
+      await eventually("the jobs", () => seen === 3);
     }
-    await using last = worker(queue, () => {}, options);
-    await eventually("one job to end", async () => JSON.stringify(await queue.count()) === JSON.stringify({ ...EMPTY, waiting: 2 }));
-    void last;
+    deepEqual([await queue.failed().toArray(), await queue.retryAll(), await queue.discardAll("waiting")], [[], 0, 0]);
+    deepEqual(await db.getAll(), strays);
+    match(reports(events, "bad-value").join("\n"), /^the key '.*' is no job.*$/);
   },
 
   async "a worker that is stopped during an outage begins no further job"(_, { client, servers }) {
@@ -440,40 +409,4 @@ testCases("the work queue", {
       { code: "connection" },
     );
   },
-});
-
-const SMALL = { settings: { quota_bytes: 2 ** 21 }, etcdFlags: [`--quota-backend-bytes=${2 ** 21}`] };
-
-testOnBoth("a worker outlasts a full store", SMALL, async (servers) => {
-  let refusals = 0;
-  const observe = (event: ClientEvent) => (refusals += event.kind === "request" && event.error?.code === "no-space" ? 1 : 0);
-  await using db = patient(servers.endpoints);
-  await using other = patient(servers.endpoints, { observe });
-  await atOnce(3, () => db.queue("q").add(""));
-  for (let size = 50_000, key = 0; size >= 1; key++) {
-    size = await db.put(`filler/${key}`, "x".repeat(size)).then(
-      () => size,
-      () => Math.floor(size / 10),
-    );
-  }
-  await using _ = worker(other.queue("q"), () => {});
-  await eventually("refusals", () => refusals > 2);
-  await db.deleteRange({ prefix: "filler/" });
-  await servers.ask(0, "kv/compaction", { revision: await db.revision(), physical: true });
-  await servers.ask(0, "maintenance/defragment");
-  const { alarms = [] } = await servers.ask<{ alarms?: object[] }>(0, "maintenance/alarm", { action: "GET" });
-  await Promise.all(alarms.map((alarm) => servers.ask(0, "maintenance/alarm", { ...alarm, action: "DEACTIVATE" })));
-  await settles(db.queue("q"));
-});
-
-testOnBoth("a worker that waits for room can be stopped", {}, async (servers) => {
-  let refusals = 0;
-  const observe = (event: ClientEvent) => (refusals += event.kind === "request" && event.error?.code === "no-space" ? 1 : 0);
-  await using db = patient(servers.endpoints, { observe });
-  await atOnce(2, () => db.queue("q").add(""));
-  const { header } = await servers.ask<Status>(0, "maintenance/status");
-  const raiseAlarm = () => servers.ask(0, "maintenance/alarm", { action: "ACTIVATE", alarm: "NOSPACE", memberID: header.member_id });
-  const one = worker(db.queue("q"), raiseAlarm);
-  await eventually("refusals", () => refusals > 2);
-  await within("the worker to end", one[Symbol.asyncDispose]());
 });

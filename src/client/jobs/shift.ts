@@ -1,0 +1,248 @@
+/**
+ * A worker's time under one registration. It is a loop with one transaction under way at a time. That transaction ends the claims whose
+ * handlers have finished since the last one, and claims jobs for the free seats. So the busier a worker is, the more jobs share a write.
+ */
+import type { CallOptions } from "../calls/caller.ts";
+import { hasCode } from "../checks.ts";
+import type { Patience } from "../outlast.ts";
+import { runtime } from "../runtime.ts";
+import { backOff, linkedTo, NEVER, waitFor } from "../waiting.ts";
+import { type Compare, KV } from "../wire/etcd.ts";
+import { nameOf, RUNNING, type StoredPlace, VALUES } from "./layout.ts";
+import { Ledger } from "./ledger.ts";
+import { Limit } from "./limit.ts";
+import { claim, handBack, MOVES_MAX, type Move, runsAlone } from "./moves.ts";
+import { Picker } from "./picker.ts";
+import type { Registration } from "./registration.ts";
+import { JobRun, type Task } from "./run.ts";
+import type { Seats } from "./seats.ts";
+
+/** What outlasts a registration. */
+export type Employer<V> = {
+  readonly task: Task<V>;
+  readonly seats: Seats;
+  readonly limit: number | undefined;
+  readonly patience: Patience;
+  onStray(key: Uint8Array): void;
+  /** A failure that would come again. */
+  onFatal(error: unknown): void;
+};
+
+type Plan = { readonly claims: readonly Move[]; readonly waitMs: number; readonly condition?: Compare | undefined };
+
+/** The pause before the next census, if one had to leave a job for later. */
+const CENSUS_AGAIN_MS = 1000;
+
+export class Shift<V> {
+  private readonly employer: Employer<V>;
+  private readonly registration: Registration<V>;
+  private readonly ledger: Ledger<V>;
+  private readonly picker: Picker;
+  /** Aborts when the worker stops or the lease is lost. It ends reads and watches, but no write. */
+  private readonly taking: AbortSignal;
+  private limit: Limit | undefined;
+  /** On the steady clock. */
+  private censusAt = 0;
+  private isStoreFull = false;
+  private wake = (): void => {};
+  private released: Promise<void> | undefined;
+
+  constructor(employer: Employer<V>, registration: Registration<V>) {
+    const { scope, name, roster, lease } = registration;
+    this.employer = employer;
+    this.registration = registration;
+    this.taking = linkedTo(employer.task.stop, lease.signal).signal;
+    this.ledger = new Ledger(scope, name, employer.task);
+    this.picker = new Picker(scope, roster, { onChanged: () => this.wake(), onGap: () => this.planCensus(0), onStray: employer.onStray });
+    employer.seats.onFreed = () => this.wake();
+    // `close` must hand the jobs back before it revokes the lease.
+    scope.core.leases.delete(lease);
+    scope.core.leases.add(this);
+  }
+
+  /** Resolves when the lease has ended, or when the worker has stopped and has no claim left. */
+  async run(): Promise<void> {
+    const { registration, ledger, taking } = this;
+    const { lease, scope } = registration;
+    await this.startFollowing().catch((error: unknown) => this.onError(error));
+    for (let failures = 0; !lease.signal.aborted && (!taking.aborted || ledger.holdsClaims);) {
+      try {
+        await this.step();
+        failures = 0;
+      } catch (error) {
+        this.isStoreFull ||= hasCode(error, "no-space");
+        if (lease.signal.aborted || !this.employer.task.waitsOut(error)) {
+          this.onError(error);
+        }
+        await backOff(failures++, { endsAt: NEVER, signal: ledger.holdsClaims ? lease.signal : taking });
+      }
+    }
+    if (lease.signal.aborted && !scope.core.closing.aborted) {
+      scope.core.leases.delete(this);
+      ledger.onLeaseLost(lease.signal.reason.message);
+      this.released = this.employer.seats.drained().then(() => lease.release()); // others must not have the jobs while they may run
+    }
+  }
+
+  /** Hands back what is still claimed, and revokes the lease. Never rejects: what it cannot do, the other workers will. */
+  release(options: CallOptions = {}): Promise<void> {
+    const { lease, scope } = this.registration;
+    this.released ??= this.handBackAll(options)
+      .catch(() => undefined)
+      .then(() => lease.release(options))
+      .then(() => void scope.core.leases.delete(this));
+    return this.released;
+  }
+
+  private async startFollowing(): Promise<void> {
+    const { registration, taking } = this;
+    const { patience, limit } = this.employer;
+    const { roster, scope } = registration;
+    const onWorkers = (revision: number): void => this.planCensus(roster.pauseMsFor(revision));
+    await patience.insist(() => registration.followWorkers(onWorkers, taking), taking);
+    if (limit !== undefined) {
+      const running = await patience.insist(() => registration.mirror(RUNNING, taking), taking);
+      this.limit = new Limit(limit, scope, running, roster);
+      running.listeners.add(() => this.wake());
+    }
+    this.picker.follow(patience, taking).catch((error: unknown) => this.onError(error));
+  }
+
+  private planCensus(inMs: number): void {
+    this.censusAt = Math.min(this.censusAt, runtime.steadyMs() + inMs);
+    this.wake();
+  }
+
+  /** Sends one request, or waits until there may be one to send. */
+  private async step(): Promise<void> {
+    const { registration, taking } = this;
+    const ends = this.ledger.next(this.isStoreFull);
+    const needsCensus = !taking.aborted && (registration.isInDoubt || runtime.steadyMs() >= this.censusAt);
+    if (needsCensus && ends.length === 0) {
+      return await this.takeCensus({ signal: taking });
+    }
+    // Where claims are likely to be refused, they must not take the ends along.
+    const mayClaim = !taking.aborted && !needsCensus && (ends.length === 0 || !(this.isStoreFull || this.limit !== undefined));
+    const plan = mayClaim ? this.plan(MOVES_MAX - ends.length) : { claims: [], waitMs: NEVER };
+    if (ends.length + plan.claims.length > 0) {
+      return await this.send(ends, plan);
+    }
+    const endsAt = taking.aborted ? NEVER : Math.min(this.censusAt, runtime.steadyMs() + plan.waitMs);
+    await waitFor({ endsAt, signal: taking.aborted ? registration.lease.signal : taking }, (wake) => {
+      this.wake = wake;
+    });
+  }
+
+  private async takeCensus(options: CallOptions): Promise<void> {
+    const { registration } = this;
+    try {
+      this.censusAt = NEVER;
+      if (registration.isInDoubt) {
+        await registration.endDoubt(options);
+      }
+      const isWhole = this.ledger.reconcile(await registration.census(options));
+      this.planCensus(isWhole ? NEVER : CENSUS_AGAIN_MS);
+    } catch (error) {
+      this.censusAt = 0;
+      throw error;
+    }
+  }
+
+  private plan(claimsMax: number): Plan {
+    const { seats } = this.employer;
+    const room = this.limit?.room() ?? { jobs: NEVER, waitMs: NEVER };
+    const count = Math.min(claimsMax, seats.free, room.jobs);
+    if (count === 0) {
+      return { claims: [], waitMs: room.waitMs };
+    }
+    const { jobs, waitMs } = this.picker.choose({ seats: count, isIdle: seats.isIdle, isOwn: (id) => this.ledger.has(id) });
+    return { claims: jobs.map((job) => claim(job, this.registration.name)), waitMs, condition: room.condition };
+  }
+
+  private async send(ends: readonly Move[], { claims, condition }: Plan): Promise<void> {
+    const { registration, ledger } = this;
+    const sent = registration.send([...ends, ...claims], { signal: registration.lease.signal }, condition);
+    const values = this.readValues(claims);
+    const verdict = await sent.catch((error: unknown) => {
+      if (!registration.lease.signal.aborted && !hasCode(error, "lost") && !this.employer.task.waitsOut(error)) {
+        ends.forEach((move) => void ledger.onSent(move, false)); // the other workers will find these jobs
+      }
+      throw error;
+    });
+    if (verdict === undefined || verdict.isMade.slice(ends.length).includes(true)) {
+      this.limit?.onOutdated();
+    }
+    if (verdict === undefined) {
+      return;
+    }
+    ends.forEach((move, at) => void ledger.onSent(move, verdict.isMade[at] === true));
+    const runs = claims.map(({ from, to = from }, at) => {
+      const isWon = verdict.isMade[ends.length + at] === true;
+      this.picker.onJudged(from, isWon);
+      return isWon ? this.hold({ ...to, name: nameOf(to), revision: verdict.revision }) : undefined;
+    });
+    if (runs.some((run) => run !== undefined)) {
+      this.isStoreFull = false;
+      this.employer.patience.reset();
+      const stored = await values;
+      runs.forEach((run, at) => void (run && this.begin(run, stored[at])));
+    }
+  }
+
+  /** A job's value never changes, so it is read while the claim travels. If that fails, each try reads its own. */
+  private async readValues(claims: readonly Move[]): Promise<ReadonlyArray<Uint8Array | undefined>> {
+    const { scope } = this.registration;
+    const success = claims.map(({ from }) => ({ requestRange: { key: scope.key(VALUES + from.id) } }));
+    try {
+      const answer = claims.length === 0 ? undefined : await scope.core.caller.read(KV.txn, { success }, { signal: this.taking });
+      return answer?.responses.map(({ responseRange }) => responseRange?.kvs[0]?.value) ?? [];
+    } catch {
+      return [];
+    }
+  }
+
+  private hold(place: StoredPlace): JobRun<V> {
+    const run = new JobRun(this.employer.task, this.registration, place);
+    this.ledger.hold(run);
+    return run;
+  }
+
+  private begin(run: JobRun<V>, value: Uint8Array | undefined): void {
+    const { place } = run;
+    const { lease } = this.registration;
+    if (lease.signal.aborted || this.taking.aborted) {
+      this.ledger.onEnded(place, handBack(place));
+      return;
+    }
+    const onFailed = (error: unknown): Move => {
+      this.onError(error);
+      return handBack(place);
+    };
+    const ended = run.run(value).catch(onFailed);
+    // After the lease has ended, the ledger must keep the job, to hand it back or to report it.
+    const recorded = ended.then((move) => void ((move !== undefined || !lease.signal.aborted) && this.ledger.onEnded(place, move)));
+    this.employer.seats.fill(recorded, runsAlone(place));
+  }
+
+  private async handBackAll(options: CallOptions): Promise<void> {
+    const { registration, ledger } = this;
+    if (registration.isInDoubt || this.censusAt === 0) {
+      await this.takeCensus(options);
+    }
+    ledger.handBackAll();
+    for (let moves = ledger.next(); moves.length > 0; moves = ledger.next()) {
+      const verdict = await registration.send(moves, options);
+      moves.forEach((move, at) => void ledger.onSent(move, verdict?.isMade[at] === true));
+    }
+  }
+
+  /** A registration that is lost is replaced. */
+  private onError(error: unknown): void {
+    const { lease } = this.registration;
+    if (hasCode(error, "lost")) {
+      lease.lose("its key was deleted");
+    } else if (!lease.signal.aborted && error !== this.taking.reason) {
+      this.employer.onFatal(error);
+    }
+  }
+}

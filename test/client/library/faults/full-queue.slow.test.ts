@@ -1,0 +1,99 @@
+// Only in a full run.
+/** The work queue in a store that is full. */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { test } from "node:test";
+import type { Client, ClientEvent, Job } from "../../../../src/client/index.ts";
+import { type Status, testOnBoth, withServers } from "../../../support/stores.ts";
+import { within } from "../../../support/wait.ts";
+import { atOnce } from "../api/cases.ts";
+import { reports, settles, worker } from "../api/workers.ts";
+import { eventually, patient } from "./cast.ts";
+
+const TINY = { settings: { quota_bytes: 128 * 1024 } };
+const SMALL = { settings: { quota_bytes: 2 ** 21 }, etcdFlags: [`--quota-backend-bytes=${2 ** 21}`] };
+
+/** Whether the store had room for the write. */
+function fits(write: Promise<unknown>): Promise<boolean> {
+  return write.then(
+    () => true,
+    (error) => (error.code === "no-space" ? false : Promise.reject(error)),
+  );
+}
+
+/** Leaves no room for any further key. */
+async function fillUp(db: Client): Promise<void> {
+  for (let size = 50_000, key = 0; size >= 1; key++) {
+    size = (await fits(db.put(`filler/${key}`, "x".repeat(size)))) ? size : Math.floor(size / 10);
+  }
+}
+
+test("a worker that starts in a full store drains it, though producers take all room that it frees", () =>
+  withServers("Synod", TINY, async (servers) => {
+    await using db = patient(servers.endpoints, { observe() {} });
+    const queue = db.queue("q");
+    let [added, completed] = [0, 0];
+    const produce = async () => {
+      const isAdded = await fits(queue.add("x".repeat(20 + ((added * 37) % 300))));
+      added += isAdded ? 1 : 0;
+      return isAdded;
+    };
+    while (await produce()) {}
+    await fillUp(db);
+    const backlog = added;
+    const handler = (job: Job<string>) => ok(job.tries > 1 && ++completed);
+    await using _ = worker(queue, handler, { concurrency: 5, retryMs: 0, limit: 4 });
+    while (completed < 2 * backlog) {
+      await produce();
+    }
+    await settles(queue);
+    equal(completed, added);
+  }));
+
+test("in a full store, jobs fail with the start of their errors, and can be retried and discarded", () =>
+  withServers("Synod", TINY, async (servers) => {
+    const events: ClientEvent[] = [];
+    await using db = patient(servers.endpoints, { observe: (event) => events.push(event) });
+    const queue = db.queue("q");
+    await atOnce(200, (at) => queue.add(`${at}`));
+    await fillUp(db);
+    const error = new Error("ü long story ".repeat(100));
+    for (const tend of [() => queue.retryAll(), () => queue.discardAll("failed")]) {
+      {
+        await using _ = worker(queue, () => Promise.reject(error), { concurrency: 30, tries: 1 });
+        await settles(queue, 200);
+      }
+      match((await queue.failed({ limit: 1 }).toArray())[0]?.error ?? "", /^ü long story ü long/);
+      equal(await tend(), 200);
+    }
+    ok(reports(events, "job-failed").every((message) => message.endsWith(error.message)));
+    deepEqual([reports(events, "no-space"), await db.count({ prefix: "q/" })], [[], 0]);
+  }));
+
+testOnBoth("a worker outlasts a store that other data has filled", SMALL, async (servers) => {
+  let refusals = 0;
+  const observe = (event: ClientEvent) => (refusals += event.kind === "request" && event.error?.code === "no-space" ? 1 : 0);
+  await using db = patient(servers.endpoints);
+  await using other = patient(servers.endpoints, { observe });
+  await atOnce(3, () => db.queue("q").add(""));
+  await fillUp(db);
+  await using _ = worker(other.queue("q"), () => {});
+  await eventually("refusals", () => servers.kind === "Synod" || refusals > 2);
+  await db.deleteRange({ prefix: "filler/" });
+  await servers.ask(0, "kv/compaction", { revision: await db.revision(), physical: true });
+  await servers.ask(0, "maintenance/defragment");
+  const { alarms = [] } = await servers.ask<{ alarms?: object[] }>(0, "maintenance/alarm", { action: "GET" });
+  await Promise.all(alarms.map((alarm) => servers.ask(0, "maintenance/alarm", { ...alarm, action: "DEACTIVATE" })));
+  await settles(db.queue("q"));
+});
+
+testOnBoth("a worker that waits for room can be stopped", {}, async (servers) => {
+  let refusals = 0;
+  const observe = (event: ClientEvent) => (refusals += event.kind === "request" && event.error?.code === "no-space" ? 1 : 0);
+  await using db = patient(servers.endpoints, { observe });
+  await atOnce(2, () => db.queue("q").add(""));
+  const { header } = await servers.ask<Status>(0, "maintenance/status");
+  const raiseAlarm = () => servers.ask(0, "maintenance/alarm", { action: "ACTIVATE", alarm: "NOSPACE", memberID: header.member_id });
+  const one = worker(db.queue("q"), raiseAlarm);
+  await eventually("refusals", () => refusals > 2);
+  await within("the worker to end", one[Symbol.asyncDispose]());
+});
