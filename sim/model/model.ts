@@ -28,6 +28,7 @@ import {
 } from "../../src/core/kv/model.ts";
 import type { Command, GrantLease, Signature } from "../../src/core/kv/operations/command.ts";
 import type { Reply } from "../../src/core/kv/operations/reply.ts";
+import { reserveAbove, weighWrites } from "./reserve.ts";
 import { checkIntervals, checkKey, checkPut, checkTxn, holds, Refused, select } from "./rules.ts";
 import { Users } from "./users.ts";
 import { nameOf, Versions, weightOf } from "./versions.ts";
@@ -175,7 +176,7 @@ export class Model {
       case "put":
         checkPut(command);
         this.checkLease(command);
-        this.checkQuota(this.growthOf(command));
+        this.checkWrites([command], this.growthOf(command));
         return this.put(command);
       case "deleteRange":
         checkKey(command.key);
@@ -275,7 +276,7 @@ export class Model {
     if (this.leases.has(lease)) {
       throw new Refused("lease-exists");
     }
-    this.checkQuota(LEASE_OVERHEAD_BYTES);
+    this.checkQuota(LEASE_OVERHEAD_BYTES, ttlSeconds > 60 ? 2 : 6);
     this.leases.set(lease, slot);
     return { kind: "leaseGranted", revision: this.revision, lease, ttlSeconds };
   }
@@ -296,8 +297,23 @@ export class Model {
     }
   }
 
-  private checkQuota(growth: number): void {
-    if (growth > 0 && this.countedBytes + growth > this.quotaBytes) {
+  private get hasReserve(): boolean {
+    return this.level >= 14 && !this.quotaCountsHistory;
+  }
+
+  private checkWrites(operations: readonly Operation[], growthOfPuts: number): void {
+    if (!this.hasReserve) {
+      this.checkQuota(growthOfPuts, 0);
+      return;
+    }
+    const { growth, eighths } = weighWrites(operations, (key) => this.versions.get(nameOf(key), this.revision));
+    this.checkQuota(growth, eighths);
+  }
+
+  /** The command may use so many `eighths` of the reserve. */
+  private checkQuota(growth: number, eighths: number): void {
+    const reserve = this.hasReserve ? reserveAbove(this.quotaBytes) : 0;
+    if (growth > 0 && this.countedBytes + growth > this.quotaBytes + (reserve * eighths) / 8) {
       this.refusedBytes = this.quotaCountsHistory ? 0 : growth;
       throw new Refused("quota-exceeded", this.quotaBytes, this.countedBytes + growth);
     }
@@ -371,7 +387,7 @@ export class Model {
     for (const range of chosen.filter((one) => one.kind === "range")) {
       this.readRange(range);
     }
-    this.checkQuota(growth);
+    this.checkWrites(chosen, growth);
     const writes = chosen.some(
       (one) => one.kind === "put" || (one.kind === "deleteRange" && this.versions.at(this.revision, one).length > 0),
     );

@@ -11,6 +11,7 @@ import type { Lease, LeaseTable } from "./leases/lease-table.ts";
 import type {
   Found,
   HistoryEvent,
+  Operation,
   OperationResult,
   Pair,
   PairList,
@@ -21,6 +22,7 @@ import type {
   SessionId,
   TxnRequest,
 } from "./model.ts";
+import type { Growth } from "./operations/growth.ts";
 import type { ReplySink } from "./operations/reply.ts";
 import type { ClientSessions } from "./sessions/session-table.ts";
 import type { Gap } from "./versions/left-values.ts";
@@ -290,6 +292,8 @@ export interface KvStore {
    * Pairs above `copyBytesMax`, which is at least 2 KiB, are only in its lists.
    */
   readShortTxn(txn: TxnRequest, copyBytesMax?: number): OperationResult | KvError | undefined;
+  /** What an operation would add to the live bytes if it ran now. */
+  growthOf(operation: Operation): Growth;
   /** Whether the reads of a transaction may find more pairs than a reply can name. Deleted keys count until they are compacted. */
   listsTooMuch(txn: TxnRequest): boolean;
   /**

@@ -1,6 +1,6 @@
 /**
- * The rules by which the state machine applied the slots of old levels (PROTOCOL §4.10). No new slot has such a level. But a replay, a
- * member that catches up, and a coordinator that decides what an old one had proposed must all get the results that its release got.
+ * The rules by which the state machine applied the slots of old levels (PROTOCOL §4.10). A cluster that is being upgraded, a replay, a
+ * member that catches up, and a coordinator that decides what an old one had proposed must all get the results that their release got.
  */
 import { KEY_BYTES_MAX, TXN_OPERATIONS_HIGHEST } from "./limits.ts";
 
@@ -27,9 +27,11 @@ export type SlotRules = {
   readonly dropsReplaced: boolean;
   /** Whether an operator can raise the fence, which stops all writes. */
   readonly hasFence: boolean;
+  /** Whether the quota credits a transaction with its deletes, and has a reserve for the steps that make room. */
+  readonly hasReserve: boolean;
 };
 
-/** The rules from level 12 on, and so of every new slot. */
+/** The rules from level 14 on. */
 export const CURRENT_RULES: SlotRules = {
   txnOperationsMax: TXN_OPERATIONS_HIGHEST,
   keyBytesMax: KEY_BYTES_MAX,
@@ -42,9 +44,12 @@ export const CURRENT_RULES: SlotRules = {
   hasBeats: true,
   dropsReplaced: true,
   hasFence: true,
+  hasReserve: true,
 };
 
-const LEVEL_11: SlotRules = { ...CURRENT_RULES, dropsReplaced: false, hasFence: false };
+const LEVEL_13: SlotRules = { ...CURRENT_RULES, hasReserve: false };
+
+const LEVEL_11: SlotRules = { ...LEVEL_13, dropsReplaced: false, hasFence: false };
 
 const LEVEL_10: SlotRules = { ...LEVEL_11, sharesSessions: false, disablingEndsJwts: false, hasBeats: false };
 
@@ -62,6 +67,8 @@ const OLD_RULES: ReadonlyMap<number, SlotRules> = new Map([
   [9, LEVEL_9],
   [10, LEVEL_10],
   [11, LEVEL_11],
+  [12, LEVEL_13],
+  [13, LEVEL_13],
 ]);
 
 /** The rules for a slot of `level`. */

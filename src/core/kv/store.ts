@@ -50,6 +50,7 @@ import { TXN_OPERATIONS_MAX, VALUE_BYTES_MAX, VERSION_OVERHEAD_BYTES } from "./l
 import {
   type Found,
   NO_SESSION,
+  type Operation,
   type OperationResult,
   type Pair,
   type Pin,
@@ -66,13 +67,14 @@ import { BatchCursor } from "./operations/batch.ts";
 import type { Budget, Sliced } from "./operations/budget.ts";
 import { COMMAND_TAG, decodeCommand, readSignature } from "./operations/command.ts";
 import { type ApplyContext, refusal } from "./operations/context.ts";
+import type { Growth } from "./operations/growth.ts";
 import { listsTooMuch } from "./operations/listing.ts";
 import { pinRange } from "./operations/pinned.ts";
 import { PinnedTxnRead } from "./operations/pinned-txn.ts";
 import { Quota } from "./operations/quota.ts";
 import { RangeWork } from "./operations/range.ts";
 import type { Execution, Reply, ReplySink } from "./operations/reply.ts";
-import { mayWrite, readShortTxn } from "./operations/txn.ts";
+import { likelyWrites, mayWrite, readShortTxn } from "./operations/txn.ts";
 import { keptForm, replyFromKept } from "./sessions/kept-reply.ts";
 import { type KeptReply, REPLY_STATE, type Session } from "./sessions/session.ts";
 import { type ClientSessions, SESSION_LIMITS, type SessionLimits, SessionTable } from "./sessions/session-table.ts";
@@ -300,7 +302,11 @@ export class Store implements KvStore {
 
   readShortTxn(txn: TxnRequest, copyBytesMax = Number.POSITIVE_INFINITY): OperationResult | KvError | undefined {
     assert(!mayWrite(txn), "a transaction that may write goes through the log");
-    return readShortTxn(this.mvcc, txn, this.context.quota, copyBytesMax);
+    return readShortTxn(this.mvcc, txn, this.context, copyBytesMax);
+  }
+
+  growthOf(operation: Operation): Growth {
+    return this.context.quota.growthOf(likelyWrites(this.mvcc, operation));
   }
 
   listsTooMuch(txn: TxnRequest): boolean {

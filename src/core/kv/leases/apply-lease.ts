@@ -5,7 +5,7 @@
 import { type KvError, kvError } from "../error.ts";
 import { orderBy } from "../index/row-orders.ts";
 import { SortedRows } from "../index/sorted-rows.ts";
-import { LEASE_OVERHEAD_BYTES, LEASE_TTL_SECONDS_MAX, LEASES_MAX } from "../limits.ts";
+import { LEASE_TTL_SECONDS_MAX, LEASES_MAX } from "../limits.ts";
 import { type LeaseId, NO_LEASE, revision } from "../model.ts";
 import type { Sliced } from "../operations/budget.ts";
 import type { Command, EndLease, GrantLease } from "../operations/command.ts";
@@ -14,11 +14,11 @@ import type { Reply } from "../operations/reply.ts";
 import { WriteSet } from "../operations/write.ts";
 import type { Lease } from "./lease-table.ts";
 
-export function applyGrant({ mvcc, quota, slot }: ApplyContext, { lease, ttlSeconds }: GrantLease): Reply {
+export function applyGrant({ mvcc, quota, slot, rules }: ApplyContext, { lease, ttlSeconds }: GrantLease): Reply {
   const refused =
     checkGrant(mvcc.leases.get(lease), lease, ttlSeconds) ??
     (mvcc.leases.size < LEASES_MAX ? undefined : kvError("too-many-leases", LEASES_MAX, LEASES_MAX + 1)) ??
-    quota.admit(LEASE_OVERHEAD_BYTES);
+    quota.admitGrant(ttlSeconds, rules);
   if (refused !== undefined) {
     return refusal(mvcc, refused);
   }

@@ -5,7 +5,7 @@ import { type Caller, NOBODY } from "../auth/model.ts";
 import { checkApplied } from "../auth/rights.ts";
 import { isKvError, kvError } from "../error.ts";
 import { applyAging, applyEnd, applyGrant, applyRevoke } from "../leases/apply-lease.ts";
-import { type DeleteRangeRequest, type PutRequest, revision, type TxnRequest } from "../model.ts";
+import { type DeleteRangeRequest, revision, type TxnRequest } from "../model.ts";
 import { HashSum } from "../versions/state-hash.ts";
 import type { Sliced } from "./budget.ts";
 import type { Command } from "./command.ts";
@@ -86,10 +86,13 @@ function writeSetOf({ mvcc, budget, rules }: ApplyContext): WriteSet {
   return new WriteSet(mvcc, budget, rules.refusesLongReplies);
 }
 
-function* applyPut(context: ApplyContext, put: PutRequest): Sliced<Reply> {
+function* applyPut(context: ApplyContext, put: Extract<Command, { readonly kind: "put" }>): Sliced<Reply> {
   const { mvcc } = context;
   const refused =
-    checkPut(put, context.rules.keyBytesMax) ?? checkLease(mvcc, put) ?? checkExisting(mvcc, put) ?? context.quota.admitPuts([put]);
+    checkPut(put, context.rules.keyBytesMax) ??
+    checkLease(mvcc, put) ??
+    checkExisting(mvcc, put) ??
+    context.quota.admitWrites([put], context.rules);
   if (refused !== undefined) {
     return refusal(mvcc, refused);
   }
@@ -126,7 +129,7 @@ function* applyTxn(context: ApplyContext, txn: TxnRequest): Sliced<Reply> {
   if (refused !== undefined) {
     return refusal(mvcc, refused);
   }
-  const result = yield* runTxn(writeSetOf(context), txn, context.quota);
+  const result = yield* runTxn(writeSetOf(context), txn, context);
   return isKvError(result) ? refusal(mvcc, result) : result;
 }
 

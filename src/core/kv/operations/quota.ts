@@ -1,12 +1,15 @@
 /**
  * The quota: a limit on the live bytes, which are the current version of each key and the leases. It is replicated state.
  * Without an alarm it must never refuse a command that adds no live bytes, because those commands are how room is made.
+ * For the same reason some small steps may go beyond it (growth.ts).
  */
 import { type KvError, kvError } from "../error.ts";
 import { QUOTA_BYTES_DEFAULT, QUOTA_SHARE_HIGH, VERSION_OVERHEAD_BYTES } from "../limits.ts";
 import type { PutRequest } from "../model.ts";
+import type { SlotRules } from "../old-rules.ts";
 import type { Mvcc } from "../versions/mvcc.ts";
 import { NO_ROW } from "../versions/versions.ts";
+import { type Growth, growthOfGrant, growthOfWrites, reserveOf, type Write } from "./growth.ts";
 
 /** More alarms than this are not kept: the first already stops the writes. */
 const ALARMS_MAX = 64;
@@ -56,13 +59,44 @@ export class Quota {
     return this.wantedBytes === 0 && this.alarms.length === 0 && !this.isFenced && this.usedBytes + bytes <= this.bytes;
   }
 
-  /** Refuses a command that would take the store over the quota by adding `bytes`. */
-  admit(bytes: number): KvError | undefined {
+  admitGrant(ttlSeconds: number, rules: SlotRules): KvError | undefined {
+    const { bytes, reserveShare } = growthOfGrant(ttlSeconds);
+    return this.admit(bytes, this.hasReserve(rules) ? reserveShare : 0);
+  }
+
+  /** Admits or refuses all writes of one command together. Without puts it changes nothing. */
+  admitWrites(writes: readonly Write[], rules: SlotRules): KvError | undefined {
+    const added = writes.reduce((sum, write) => sum + (write.kind === "put" ? this.bytesOf(write) : 0), 0);
+    if (added === 0 || this.hasRoomFor(added)) {
+      return undefined;
+    }
+    if (this.hasReserve(rules)) {
+      const { bytes, reserveShare } = this.growthOf(writes);
+      return this.admit(bytes, reserveShare);
+    }
+    const puts = writes.filter(({ kind }) => kind === "put");
+    return this.admit(this.countsHistory ? added : puts.reduce((sum, { key }) => sum - this.bytesAt(key), added), 0);
+  }
+
+  /** What `writes` would add to the store as it is now. */
+  growthOf(writes: readonly Write[]): Growth {
+    return growthOfWrites(writes, (key) => {
+      const bytes = this.bytesAt(key);
+      return bytes === 0 ? undefined : bytes - key.length - VERSION_OVERHEAD_BYTES;
+    });
+  }
+
+  private hasReserve(rules: SlotRules): boolean {
+    return rules.hasReserve && !this.countsHistory;
+  }
+
+  /** Refuses a command that, by adding `bytes`, would take the store beyond the quota and that share of the reserve. */
+  private admit(bytes: number, reserveShare: number): KvError | undefined {
     const size = this.usedBytes + bytes;
     if (this.alarms.length > 0) {
       return kvError("quota-exceeded", 0, size);
     }
-    if (bytes > 0 && size > this.bytes) {
+    if (bytes > 0 && size > this.bytes + reserveShare * reserveOf(this.bytes)) {
       this.wantedBytes = this.countsHistory ? 0 : bytes;
       return kvError("quota-exceeded", this.bytes, size);
     }
@@ -70,15 +104,6 @@ export class Quota {
       this.wantedBytes = 0;
     }
     return undefined;
-  }
-
-  /** `admit` for all puts of one command, each less the version that it replaces. Without puts it changes nothing. */
-  admitPuts(puts: readonly PutRequest[]): KvError | undefined {
-    const added = puts.reduce((sum, put) => sum + this.bytesOf(put), 0);
-    if (added === 0 || this.hasRoomFor(added)) {
-      return undefined;
-    }
-    return this.admit(this.countsHistory ? added : puts.reduce((sum, { key }) => sum - this.bytesAt(key), added));
   }
 
   private bytesOf({ key, value, ignoreValue }: PutRequest): number {

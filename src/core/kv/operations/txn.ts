@@ -10,7 +10,6 @@ import {
   type Operation,
   type OperationResult,
   type Pair,
-  type PutRequest,
   type RangeRequest,
   type Revision,
   revision,
@@ -20,7 +19,8 @@ import {
 import type { Mvcc } from "../versions/mvcc.ts";
 import type { Budget, Sliced } from "./budget.ts";
 import { keysHold, rangesHold } from "./compare.ts";
-import type { Quota } from "./quota.ts";
+import type { ApplyContext } from "./context.ts";
+import type { Write } from "./growth.ts";
 import { checkRange, RangeWork, revisionReadBy } from "./range.ts";
 import { checkExisting, checkLease, WriteSet } from "./write.ts";
 
@@ -28,6 +28,8 @@ import { checkExisting, checkLease, WriteSet } from "./write.ts";
 type OpenResult = { readonly kind: "txn"; revision: Revision; readonly succeeded: boolean; readonly results: OperationResult[] };
 /** An operation to run, or the result of a nested transaction that later steps fill. Either result is appended to `results`. */
 type Step = { readonly operation: Exclude<Operation, TxnOperation> | OpenResult; readonly results: OperationResult[] };
+/** What decides whether there is room for a transaction. */
+type Space = Pick<ApplyContext, "quota" | "rules">;
 
 /** More than the work of reading or comparing one key with a small value. */
 const KEY_READ_UNITS = 2;
@@ -50,9 +52,9 @@ function* plan(mvcc: Mvcc, txn: TxnRequest, steps: Step[], budget: Budget): Slic
   return { kind: "txn", revision: revision(now), succeeded, results };
 }
 
-/** Checks the operations against the state: puts first, then reads, as in etcd; then the quota, for all puts together. */
-function checkSteps(mvcc: Mvcc, steps: readonly Step[], quota: Quota): KvError | undefined {
-  const puts: PutRequest[] = [];
+/** Checks the operations against the state: puts first, then reads, as in etcd; then the quota, for all writes together. */
+function checkSteps(mvcc: Mvcc, steps: readonly Step[], { quota, rules }: Space): KvError | undefined {
+  const writes: Write[] = [];
   let unreadable: KvError | undefined;
   for (const { operation } of steps) {
     if (operation.kind === "put") {
@@ -60,12 +62,14 @@ function checkSteps(mvcc: Mvcc, steps: readonly Step[], quota: Quota): KvError |
       if (refused !== undefined) {
         return refused;
       }
-      puts.push(operation);
+      writes.push(operation);
+    } else if (operation.kind === "deleteRange") {
+      writes.push(operation);
     } else if (operation.kind === "range") {
       unreadable ??= checkRange(mvcc, operation, mvcc.visibleRevision);
     }
   }
-  return unreadable ?? quota.admitPuts(puts);
+  return unreadable ?? quota.admitWrites(writes, rules);
 }
 
 function* runRange(writes: WriteSet, range: RangeRequest): Sliced<OperationResult | KvError> {
@@ -92,11 +96,11 @@ function* runRange(writes: WriteSet, range: RangeRequest): Sliced<OperationResul
 }
 
 /** Runs a transaction whose shape was checked (`checkTxn`). A refusal has changed nothing; "reply-dropped" is none. */
-export function* runTxn(writes: WriteSet, txn: TxnRequest, quota: Quota): Sliced<OpenResult | KvError> {
+export function* runTxn(writes: WriteSet, txn: TxnRequest, space: Space): Sliced<OpenResult | KvError> {
   const { mvcc, budget } = writes;
   const steps: Step[] = [];
   const top = yield* plan(mvcc, txn, steps, budget);
-  const refused = checkSteps(mvcc, steps, quota);
+  const refused = checkSteps(mvcc, steps, space);
   if (refused !== undefined) {
     return refused;
   }
@@ -149,11 +153,20 @@ export function mayWrite(txn: TxnRequest): boolean {
   return false;
 }
 
+/** The writes that an operation would make now. Compares of ranges are taken to hold, because they may take long. */
+export function likelyWrites(mvcc: Mvcc, operation: Operation): readonly Write[] {
+  if (operation.kind !== "txn") {
+    return operation.kind === "range" ? [] : [operation];
+  }
+  const holds = keysHold(mvcc, operation.compares, mvcc.visibleRevision, { left: 0 });
+  return (holds ? operation.success : operation.failure).flatMap((inner) => likelyWrites(mvcc, inner));
+}
+
 /** See `KvStore.readShortTxn`. A read that is given up leaves no trace. */
-export function readShortTxn(mvcc: Mvcc, txn: TxnRequest, quota: Quota, copyBytesMax: number): OpenResult | KvError | undefined {
+export function readShortTxn(mvcc: Mvcc, txn: TxnRequest, space: Space, copyBytesMax: number): OpenResult | KvError | undefined {
   const items = txn.compares.length + txn.success.length + txn.failure.length;
   const budget = { left: Math.min(FEW_UNITS + items * KEY_READ_UNITS, SLICE_UNITS) };
   const writes = new WriteSet(mvcc, budget);
   writes.copyBytesMax = copyBytesMax;
-  return runTxn(writes, txn, quota).next().value;
+  return runTxn(writes, txn, space).next().value;
 }
