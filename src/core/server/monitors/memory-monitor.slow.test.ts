@@ -153,7 +153,8 @@ test("every server refuses what a small follower cannot hold; reads, deletes and
     `The 1 MiB of memory of ${cluster.addresses[small]} hold at most 56 KiB of data. Delete keys, or give it more memory (max_memory_bytes). Nothing was written.`,
   );
   const put = { kind: "put", key: utf8Encode("f"), value: utf8Encode(VALUE) } as const;
-  const nested = { kind: "txn", compares: [], success: [], failure: [put] } as const;
+  const exists = { key: put.key, target: "version", result: "greater", operand: 0n } as const;
+  const nested = { kind: "txn", compares: [exists], success: [], failure: [put] } as const;
   match(await submit(cluster, large, { kind: "txn", compares: [], success: [nested], failure: [] }), /hold at most 56 KiB/);
   for (let i = 0; i < 20; i++) {
     equal(await cluster.outcomeOf(cluster.put(large, "a", VALUE)), "ok");
@@ -172,6 +173,29 @@ test("every server refuses what a small follower cannot hold; reads, deletes and
   equal(await cluster.outcomeOf(cluster.put(large, "g", VALUE)), "ok", "a server that is down holds nobody back");
   await cluster.start(small);
   equal(await cluster.outcomeOf(cluster.get(small, "g")), VALUE, "data above the limit still opens");
+});
+
+test("where the memory is the limit, a worker can still start and move jobs, within a reserve", async () => {
+  const cluster = await TestCluster.started(1, { maxMemoryBytes: TINY });
+  const put = (key: string, value = "") => ({ kind: "put", key: utf8Encode(key), value: utf8Encode(value) }) as const;
+  const grant = (id: number) => submit(cluster, 0, { kind: "grantLease", lease: leaseId(BigInt(id)), ttlSeconds: 60 });
+  const claim = (): Promise<string> => {
+    const key = utf8Encode("job");
+    const compares = [{ key, target: "version", result: "greater", operand: 0n } as const];
+    return submit(cluster, 0, { kind: "txn", compares, success: [{ kind: "deleteRange", key }, put("running/job")], failure: [] });
+  };
+  equal(await submit(cluster, 0, put("job")), "put");
+  equal(await submit(cluster, 0, put("rest", "v".repeat(dataBytesWithin(TINY) - statsOf(cluster).liveBytes - 100))), "put");
+  match(await submit(cluster, 0, put("more")), /hold at most 56 KiB/);
+  const grants: string[] = [];
+  for (let id = 1; id <= 30; id++) {
+    grants.push(await grant(id));
+  }
+  equal(grants.lastIndexOf("leaseGranted") + 1, 21, "three quarters of 7 KiB");
+  equal(await submit(cluster, 0, { ...put("workers/1"), lease: leaseId(1n) }), "put");
+  deepEqual([await claim(), await claim()], ["txn", "txn"], "a claim that comes too late is told so");
+  await cluster.run(500);
+  ok(statsOf(cluster).dataBytes <= storeBytesWithin(TINY));
 });
 
 test("leases are refused before they fill the heap", async () => {

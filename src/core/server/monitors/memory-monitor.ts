@@ -12,6 +12,7 @@ import type { KvStore } from "../../kv/kv-store.ts";
 import { LEASE_OVERHEAD_BYTES, QUOTA_SHARE_HIGH, VERSION_OVERHEAD_BYTES } from "../../kv/limits.ts";
 import type { Operation } from "../../kv/model.ts";
 import type { Command } from "../../kv/operations/command.ts";
+import { type Growth, growthOfGrant, RESERVE_SHARE_OF_QUOTA } from "../../kv/operations/growth.ts";
 import { isFullFor } from "../../kv/operations/quota.ts";
 import type { MemoryLimit } from "../../ports/memory-limit.ts";
 import type { Applier } from "../loop/applier.ts";
@@ -109,10 +110,21 @@ export class MemoryMonitor {
     }
     const isPut = command.kind === "put" || command.kind === "txn";
     const fits = isPut ? growth <= room || growthOf(command, store) <= room : !isLease || LEASE_OVERHEAD_BYTES <= room;
-    if (fits) {
+    if (fits || this.fitsReserve(command)) {
       return null;
     }
     return `${this.holds(`${formatBytes(this.dataBytesMax)} of data`)}${this.ofUsers} Delete keys, or ${REMEDY}.`;
+  }
+
+  /** The data has a reserve as the quota has, so that a store also drains where the memory is its limit. */
+  private fitsReserve(command: Command): boolean {
+    const { store } = this.options.applier;
+    const fits = ({ bytes, reserveShare }: Growth): boolean =>
+      store.footprintBytes + bytes <= this.dataBytesMax * (1 + (bytes > 0 ? reserveShare : 1) * RESERVE_SHARE_OF_QUOTA);
+    if (command.kind === "grantLease") {
+      return fits(growthOfGrant(command.ttlSeconds));
+    }
+    return (command.kind === "put" || command.kind === "txn") && fits(store.growthOf(command));
   }
 
   private lackForUsers(room: number): string | null {

@@ -3,6 +3,7 @@
  * where it arrives, or make a server propose a command. They must never change what a command does.
  */
 import { Budgets, type Share } from "../../../base/budgets.ts";
+import { RESERVE_SHARE_OF_QUOTA } from "../../kv/operations/growth.ts";
 import { FIRST_TABLE_BYTES } from "../../kv/versions/mvcc.ts";
 import { FREE_PAGES_MIN } from "../../kv/versions/reclaim.ts";
 import { PAGE_BYTES, SPARE_PAGES_MAX, smallPageBytesWithin } from "../../kv/versions/slab.ts";
@@ -18,8 +19,10 @@ const PAGE_SHARE_USED = 3 / 4;
 const GAP_SHARE = 1 / 4;
 /** Gaps that are not worth closing, and spare pages, in small pages. */
 const SLACK_PAGES = FREE_PAGES_MIN + SPARE_PAGES_MAX;
-/** The share of the store's room that is left to history however much data there is, so that watchers can resume. */
-const HISTORY_SHARE_MIN = 1 / 8;
+/** The share of the store's room that data may fill. */
+const DATA_SHARE = 7 / 8;
+/** The same with the reserve. The rest is left to history however much data there is, so that watchers can resume. */
+const DATA_SHARE_MAX = DATA_SHARE * (1 + RESERVE_SHARE_OF_QUOTA);
 const BUFFERS_SHARE = 1 / 8;
 /** Leases live on the JavaScript heap, which V8 limits to half of the memory. This many bytes for each keep them well below that. */
 const LEASE_BYTES = 2048;
@@ -92,7 +95,7 @@ export type Marks = {
 
 /** A store that has more data than the memory allows is measured by that data. */
 export function marksWithin(memoryBytes: number, { footprintBytes }: { readonly footprintBytes: number }): Marks {
-  const counted = Math.max(storeBytesWithin(memoryBytes), footprintBytes / (1 - HISTORY_SHARE_MIN));
+  const counted = Math.max(storeBytesWithin(memoryBytes), footprintBytes / DATA_SHARE_MAX);
   const gaps = counted * GAP_SHARE;
   const plannedBytes = counted + gaps;
   const fullBytes = plannedBytes + SLACK_PAGES * smallPageBytesWithin(memoryBytes) + FIRST_TABLE_BYTES;
@@ -106,12 +109,13 @@ export function roomWithin({ plannedBytes, highBytes }: Marks, heldBytes: number
 
 /** The most bytes of current keys, values and leases, and of the memory of users and roles. */
 export function dataBytesWithin(memoryBytes: number): number {
-  return Math.floor(storeBytesWithin(memoryBytes) * (1 - HISTORY_SHARE_MIN));
+  return Math.floor(storeBytesWithin(memoryBytes) * DATA_SHARE);
 }
 
 /** The most bytes of history beside `liveBytes` of data. */
 export function historyBytesWithin(memoryBytes: number, liveBytes: number): number {
-  return storeBytesWithin(memoryBytes) - Math.min(liveBytes, dataBytesWithin(memoryBytes));
+  const room = storeBytesWithin(memoryBytes);
+  return room - Math.min(liveBytes, Math.floor(room * DATA_SHARE_MAX));
 }
 
 /**
