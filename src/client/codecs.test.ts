@@ -105,7 +105,7 @@ const REFUSED: ReadonlyArray<Row<RegExp>> = [
   [none, { a: new Array(1) }, /^a\[0\] is undefined,/],
   [none, { a() {} }, /^a is a function, and would be lost;/],
   [none, { a: Symbol() }, /^a is a symbol, and would be lost;/],
-  [none, { z: [{}], a: [{ b: 1n }] }, /^a\[0\]\.b is a bigint, for which JSON has no form; store it as a string$/],
+  [none, { z: [{}], a: [{ b: 1n }] }, /^a\[0\]\.b is a bigint, and would read back as a number; .*z\.coerce\.bigint\(\)$/],
   [none, { a: { toJSON: () => 1 } }, /^a is an object, and would read back as a number; store plain/],
   [none, { a: Object.defineProperty([1], "toJSON", { value: () => [2] }) }, /^a\[0\] is a number, and would read back as another/],
   [none, cycle(), /^children\[1\]\.parent is a cycle,/],
@@ -184,12 +184,19 @@ const UPDATED: ReadonlyArray<Update<string>> = [
   [none, '{"a":0.1234567890123456789,"b":"\\"1e400"}', set({ n: 1 }), '{"a":0.1234567890123456789,"b":"\\"1e400","n":1}'],
   [z.object({ n: z.number() }), '{"n":0,"id":9007199254740993}', set({ n: 1 }), '{"n":1,"id":9007199254740993}'],
   [none, '{"a":1.0,"b":[-0.0,1000000000000000000000]}', set({ n: 1 }), '{"a":1.0,"b":[-0.0,1000000000000000000000],"n":1}'],
+  [none, '{"a":\n1.0\t}', set({ n: 1 }), '{"a":1.0,"n":1}'],
+  [none, "1.0", (read) => read, "1.0"],
   [none, "[1.50]", (read) => [...read, 2], "[1.50,2]"],
   [none, '{"a":0.10000000000000001,"b":1e+30}', (read) => ({ c: read.a, d: read.b }), '{"c":0.1,"d":1e+30}'],
   [none, '{"id":9007199254740993}', set({ id: 1 }), '{"id":1}'],
   [none, "[9007199254740993]", (read) => [...read, 1], "[9007199254740993,1]"],
   [none, "[1.0, 1e3, 0.50000000000000000000, 0e5]", (read) => read.reverse(), "[0e5,0.50000000000000000000,1e3,1.0]"],
   [none, '{"a":[9007199254740993]}', set({ a: {} }), '{"a":{}}'],
+  [none, '{"open":{"id":9007199254740993}}', (read) => ({ done: read.open }), '{"done":{"id":9007199254740993}}'],
+  [none, "[9007199254740992,9007199254740993]", (read) => read.slice(1), "[9007199254740993]"],
+  [none, '[1.0,{"id":9007199254740993}]', (read) => [{ ...read[1], n: 1 }], '[{"id":9007199254740993,"n":1}]'],
+  [none, '{"id":9007199254740993.0,"a":-0}', set({ n: 1 }), '{"id":9007199254740993.0,"a":-0,"n":1}'],
+  [z.looseObject({ at: z.coerce.date() }), '{"at":5.0}', set({ at: new Date(0) }), `{"at":${EPOCH}}`],
   [none, '{ "a": 1 }', set(JSON.parse('{"__proto__":{"b":2}}')), '{"a":1,"__proto__":{"b":2}}'],
   [none, '{ "__proto__": 1, "constructor": 2 }', () => ({}), "{}"],
 ];
@@ -208,10 +215,8 @@ const NOT_UPDATED: ReadonlyArray<Update<RegExp>> = [
   [revived(({ x }) => new Point(x)), '{"a":{"x":1,"y":2}}', set({ a: new Point(3) }), /^the change of a would erase a\.y;/],
   [revived((list) => new Set(list)), '{"a":[1]}', set({ a: new Set([2]) }), /^the change of a would rewrite a;/],
   [revived((cents) => new Hidden(cents)), '{"a":5}', set({ a: new Hidden(6) }), /^a is a Hidden,/],
-  [none, '{"open":{"id":9007199254740993}}', (read) => ({ done: read.open }), /^done would get a number that was rounded/],
-  [none, '{"id":9007199254740993,"all":[]}', (read) => ({ ...read, all: [read.id] }), /^all\[0\] would get a number that was rounded/],
-  [none, "[9007199254740992,9007199254740993]", (read) => read.slice(1), /^the change of it would round \[1\];/],
-  [none, '[1,{"id":9007199254740993}]', (read) => [{ ...read[1], n: 1 }], /^the change of it would round \[1\]\.id;/],
+  [none, "[0.1,0.10000000000000000001]", (read) => read.slice(1), /^the change of it would round \[1\];/],
+  [none, '[1,{"a":1e400}]', (read) => [{ ...read[1], n: 1 }], /^the change of it would round \[1\]\.a;/],
   [none, '{ "a": [] }', set({ a: Object.assign([], { ada: 1 }) }), /^a is an array, .* named fields/],
   [none, '{"a":1}', set({ b: new Date(0) }), /^b is a Date,/],
   [none, '{ "a": 1 }', set({ b: [new Date(0)] }), /^b\[0\] is a Date,/],
@@ -275,6 +280,132 @@ test("property: whatever is done to an array, each element that stays keeps what
   });
   await fc.assert(property, { numRuns: 1000 });
   assert.equal(outcomes.size, 2);
+});
+
+const ID = 1234567890123456789n;
+/** All but the last two round to the number that is written as the third. The fourth is that number's own value. */
+const IDS = [ID, ID + 1n, 1234567890123456800n, 1234567890123456768n, -9007199254740993n, 2n ** 127n + 1n];
+const get = (schema: Schema<unknown> | undefined, stored: string): Value => codecOf(schema).decode(Buffer.from(stored));
+/** A get, and a put of what it gave. */
+const copy = (schema: Schema<unknown> | undefined, stored: string): string => codecOf(schema).encode(get(schema, stored));
+/** Schemas of one id. */
+const ID_SCHEMAS: Readonly<Record<string, Value>> = {
+  "z.number()": z.number(),
+  "z.number().catch(0)": z.number().catch(0),
+  "z.number().refine(Number.isInteger)": z.number().refine(Number.isInteger),
+  "z.coerce.number()": z.coerce.number(),
+  "z.coerce.bigint()": z.coerce.bigint(),
+  "z.bigint()": z.bigint(),
+  "z.unknown()": z.unknown(),
+  "v.integer()": v.pipe(v.number(), v.integer()),
+  "v.fallback()": v.fallback(v.number(), 0),
+  "v.bigint()": v.bigint(),
+  "arktype's integer": type("number.integer"),
+  "arktype's bigint": type("bigint"),
+};
+
+function recordOf(id: Value): Schema<unknown> {
+  const { vendor } = id["~standard"];
+  if (vendor === "arktype") {
+    return type({ ids: id.array(), n: "number" }) as Value;
+  }
+  return vendor === "zod" ? z.object({ ids: z.array(id), n: z.number() }) : v.object({ ids: v.array(id), n: v.number() });
+}
+
+test("an integer is a bigint only where a number would write other digits", () => {
+  const bigints = ["9007199254740993", "-9007199254740993", "18446744073709551615", "1000000000000000000000", "9".repeat(400)];
+  for (const text of bigints) {
+    assert.deepEqual([get(none, text), copy(none, `{"a":[${text}]}`)], [BigInt(text), `{"a":[${text}]}`]);
+  }
+  for (const text of ["1234567890123456789.00", "1.234567890123456789e18", "12345678901234567.890E+2"]) {
+    assert.equal(get(none, text), ID);
+  }
+  const floats = ["1e30", "1.0000000000000001e+30", "9007199254740993.5", "0.1234567890123456789", "12345678901234567890e-1", "1e400"];
+  for (const text of ["9007199254740991", "9007199254740992", "1234567890123456800", "-0", `"${ID}"`, ...floats]) {
+    for (const schema of [none, z.unknown()]) {
+      assert.deepEqual(get(schema, `[${text},${ID}]`), [JSON.parse(text), ID]);
+    }
+  }
+  for (let spaces = 0; spaces < 33; spaces++) {
+    assert.deepEqual(get(none, `[12345,${" ".repeat(spaces)}9007199254740993]`), [12345, 9007199254740993n]);
+  }
+  assert.equal(json().encode(IDS), `[${IDS}]`);
+});
+
+test("long ids keep their digits through a get and a put, an update and a move, whatever the schema calls them", () => {
+  const stored = `{"ids":[${IDS}],"n":0}`;
+  const reversed = `[${IDS.toReversed()}]`;
+  for (const [name, schema] of [["no schema", none] as const, ...Object.entries(ID_SCHEMAS).map(([n, id]) => [n, recordOf(id)] as const)]) {
+    assert.equal(copy(schema, stored), stored, name);
+    assert.equal(json().encode(get(schema, stored).ids.reverse()), reversed, name);
+    for (const hidden of ["", `,"hidden":${ID + 2n}`]) {
+      const before = `{"ids":[${IDS}],"n":0${hidden}}`;
+      assert.equal(update(schema, before, set({ n: 1 })), `{"ids":[${IDS}],"n":1${hidden}}`, name);
+      const after = update(schema, before, (value) => ({ ...value, ids: value.ids.toReversed() }));
+      assert.equal(after, `{"ids":${reversed},"n":0${hidden}}`, name);
+    }
+  }
+});
+
+test("a schema that moves, compares or coerces long ids gives each one exactly", () => {
+  const numbers = z.array(z.number());
+  const rows: ReadonlyArray<readonly [Schema<unknown>, string, unknown]> = [
+    [numbers.transform((ids) => ids.slice(1)), `[${ID},${ID + 1n}]`, [ID + 1n]],
+    [numbers.transform((ids) => ids.toSorted((a, b) => a - b)), `[${ID + 1n},${ID}]`, [ID, ID + 1n]],
+    [numbers.refine((ids) => new Set(ids).size === 2), `[${ID},${ID + 1n},${ID}]`, [ID, ID + 1n, ID]],
+    [z.object({ user_id: z.number() }).transform(({ user_id }) => ({ id: user_id })), `{"user_id":${ID}}`, { id: ID }],
+    [z.tuple([z.number(), z.coerce.bigint(), z.coerce.string()]), `[${ID},${ID},${ID}]`, [ID, ID, `${ID}`]],
+    [z.tuple([z.number(), z.string()]), `[${ID},"1234567890123456800"]`, [ID, "1234567890123456800"]],
+    [z.tuple([z.number(), z.coerce.bigint().transform((id) => `u${id}`)]), `[${ID},${ID + 1n}]`, [ID, `u${ID + 1n}`]],
+    [z.array(z.coerce.bigint()), `[5,${ID}]`, [5n, ID]],
+    [z.number().max(1e18), "1000000000000000000", 1e18],
+  ];
+  for (const [schema, stored, expected] of rows) {
+    assert.deepEqual(get(schema, stored), expected);
+  }
+  assert.throws(() => get(items, `{"items":[{"id":${ID}},{"id":"2"}]}`), { message: /^items\[1\]\.id: [^;]*$/ });
+});
+
+test("property: ids that lie close together come out of a schema as they went in", async () => {
+  const near = fc.tuple(fc.constantFrom(2n ** 53n, -(2n ** 53n), ID, 10n ** 21n), fc.integer({ min: -300, max: 300 }));
+  const parts = fc.array(fc.tuple(near, fc.boolean()), { maxLength: 20 });
+  const schema = z.array(z.union([z.string(), z.number()]));
+  const property = fc.property(parts, (all) => {
+    const texts = all.map(([[base, step], isQuoted]) => (isQuoted ? `"${base + BigInt(step)}"` : `${base + BigInt(step)}`));
+    assert.equal(copy(schema, `[${texts}]`), `[${texts}]`);
+  });
+  await fc.assert(property, { numRuns: 300 });
+});
+
+test("a schema that converts a long id and takes no bigint reads and updates, but cannot write that id anew", () => {
+  const money = z.number().transform((x) => new Money(x));
+  const schema = z.object({ a: money, b: money.optional(), n: z.number() });
+  const message = /^the schema may have rounded an integer above 2\^53; let it take a bigint/;
+  for (const id of [ID, 1234567890123456800n]) {
+    assert.equal(update(schema, `{"a":${id},"n":0}`, set({ n: 1 })), `{"a":${id},"n":1}`);
+  }
+  assert.throws(() => copy(schema, `{"a":${ID},"n":0}`), { message });
+  assert.throws(() => update(schema, `{"a":${ID},"n":0}`, (value) => ({ ...value, b: value.a })), { message });
+  const inNanoseconds = z.object({ at: z.number().transform((ns) => new Date(ns / 1e6)), n: z.number() });
+  assert.equal(update(inNanoseconds, `{"at":${ID},"n":0}`, set({ n: 1 })), `{"at":${ID},"n":1}`);
+});
+
+test("a program that gives bigints a toJSON still updates other fields, and stores no id as a string", (t) => {
+  Object.assign(BigInt.prototype, {
+    toJSON() {
+      return String(this);
+    },
+  });
+  t.after(() => Reflect.deleteProperty(BigInt.prototype, "toJSON"));
+  assert.equal(update(none, `{"id":${ID}}`, set({ n: 1 })), `{"id":${ID},"n":1}`);
+  assert.throws(() => copy(none, `{"id":${ID}}`), { message: /^id is a bigint, and would read back as a string;/ });
+});
+
+test("a schema that gives a promise is refused with both possible causes", () => {
+  const message = /^the schema is asynchronous, or one of its checks has thrown;/;
+  const secureUrl = z.string().refine((url) => new URL(url).protocol === "https:");
+  assert.throws(() => json(secureUrl).encode("nope"), { message });
+  assert.throws(() => codecOf(v.pipeAsync(v.string())).encode("a"), { message });
 });
 
 test("a default is written as the program saw it, whether or not the clock moves between the reads", () => {

@@ -32,20 +32,21 @@ export const bytes: Codec<Uint8Array> = {
 
 /**
  * JSON, trusted to be a `V`. A write reads back as it was given, or is refused with the field's path. An update leaves the fields that it
- * did not touch as they are stored.
+ * did not touch as they are stored. An integer is read as a bigint if a number would write other digits.
  */
 export function json<V>(): Codec<V>;
-/** JSON that is checked when read and written. Takes a schema of zod, valibot, arktype or any other library with Standard Schema. */
+/** JSON that is checked when read and written. Takes a synchronous Standard Schema: one of zod, valibot or arktype, but not of Yup. */
 export function json<V>(schema: Schema<V>): Codec<V>;
 export function json<V>(schema?: Schema<V>): Codec<V> {
-  const encode = (value: V): string => {
+  const write = (value: V, replaced: string): string => {
     const source = stringify(value);
-    const difference = schema === undefined && isPlainData(value) ? undefined : differenceOf(value, parse(source, schema));
+    const difference = schema === undefined && isPlainData(value) ? undefined : differenceOf(value, parse(source, schema, replaced));
     if (difference !== undefined) {
       throw changed(difference);
     }
     return source;
   };
+  const encode = (value: V): string => write(value, "");
   const decode = (stored: Uint8Array): V => {
     const value = parse(text.decode(stored), schema);
     return schema === undefined ? value : unshared(value);
@@ -56,7 +57,8 @@ export function json<V>(schema?: Schema<V>): Codec<V> {
     revise(stored, value) {
       // A codec such as `{ ...json(), encode: compress }` has this method too, but its own stored form.
       const isUnchanged = this.encode === encode && this.decode === decode;
-      return (isUnchanged ? revise(utf8Decode(stored), value, schema) : undefined) ?? this.encode(value);
+      const source = isUnchanged ? utf8Decode(stored) : undefined;
+      return source === undefined ? this.encode(value) : (revise(source, value, schema) ?? write(value, source));
     },
   };
 }

@@ -25,7 +25,7 @@ export function isPlainObject(value: unknown): value is Fields {
     return false;
   }
   const prototype = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null;
+  return prototype === Object.prototype || (prototype === null ? !JSON.isRawJSON(value) : Object.getPrototypeOf(prototype) === null);
 }
 
 /** In every realm the prototype of arrays is an array, and that of a subclass is not. */
@@ -118,6 +118,9 @@ export function extraFields(value: unknown, others: readonly unknown[]): readonl
 /** Whether the two are alike but for their parts, which it adds to `todo`. */
 function compareTop(pair: Pair, todo: Pair[]): boolean {
   const { path, given, read, owner } = pair;
+  if (typeof given === "bigint" && typeof read === "number") {
+    return !Number.isSafeInteger(read) && String(given) === String(read); // some long ids happen to fit a number
+  }
   if (!isObject(given) || !isObject(read)) {
     return given === read || Object.is(given, read); // -0 is 0, and NaN is NaN
   }

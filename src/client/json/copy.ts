@@ -4,12 +4,13 @@ import { type Fields, isPlainArray, isPlainObject } from "./compare.ts";
 /**
  * `value` with new plain objects and arrays. A schema may give all its readers the same default, such as the list in
  * `.default({ tags: [] })`. A change of that in place would show in every other key, and would not look like a change to an update.
+ * `convert` gives the copy of every other part.
  */
-export function unshared<V>(value: V): V {
+export function unshared<V>(value: V, convert = (part: unknown): unknown => part): V {
   const copies = new Map<object, Fields | unknown[]>();
   const copyOf = (part: unknown): unknown => {
     if (!(isPlainObject(part) || isPlainArray(part))) {
-      return part;
+      return convert(part);
     }
     const copy = copies.get(part) ?? (Array.isArray(part) ? Object.assign([], part) : { ...part });
     copies.set(part, copy);

@@ -1,32 +1,56 @@
-/** Keeps numbers as they are written in JSON, where JavaScript would round them or spell them otherwise. */
-import { stringify } from "./source.ts";
+/** The numbers that JavaScript would round, or spell otherwise. A reviver is slow, so it runs only where there may be one. */
 
-const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.e+-]*/gi;
+const NUMBER = /^(-?\d+)(?:\.(\d+))?(?:e\+?(\d+))?$/i;
+/** 2^53 has 16 digits, and begins with a 9. */
+const LONG_INTEGER = /(?:^|[\s:,[])-?(?:\d{17}|9\d{15}|[\d.]{17,}e\+?\d)/i;
+/** Each number, and the odd piece of a string. */
+const TOKENS = /(?<![^\s:,[])-?\d[\d.e+-]*(?![^\s,\]}])/gi;
 
-/** The numbers of a JSON text, as they are written. */
-export function numbersIn(source: string): readonly string[] {
-  return (source.match(STRING_OR_NUMBER) ?? []).filter((token) => !token.startsWith('"'));
+/** Parses with `revive` of each number and its text. */
+export function parseNumbers(source: string, revive: (number: number, text: string) => unknown): unknown {
+  return JSON.parse(source, (_, part, context) => (typeof part === "number" ? revive(part, context.source ?? "") : part));
 }
 
-/** Makes a string of each number that `isMasked`: `mask`, which no value has, and then the number as it is written. */
-export function parseMasked(source: string, mask: string, isMasked: (number: string) => boolean): unknown {
-  return JSON.parse(source.replace(STRING_OR_NUMBER, (token) => (!token.startsWith('"') && isMasked(token) ? `"${mask}${token}"` : token)));
+/** Each number will be written as it is stored. To a reader in Python or Go, 1.0 is not 1. */
+export function parseVerbatim(source: string): unknown {
+  const isRespelled = (text: string): boolean => text !== String(Number(text));
+  const keep = (number: number, text: string): unknown => (isRespelled(text) ? JSON.rawJSON(text) : number);
+  return source.match(TOKENS)?.some(isRespelled) ? parseNumbers(source, keep) : JSON.parse(source);
 }
 
-export function stringifyMasked(value: unknown, mask: string): string {
-  return stringify(value).replace(new RegExp(`"${mask}([^"]+)"`, "g"), "$1");
+/** First looks for 16 digits or points in a row, from the last one back. That skips most of the text, which the pattern cannot. */
+export function mayHaveLongInteger(source: string): boolean {
+  const isInRun = (code: number): boolean => code >= 0x2e && code <= 0x39;
+  for (let at = 15; at < source.length; at += 16) {
+    for (const last = at; isInRun(source.charCodeAt(at)); at--) {
+      if (last - at === 15) {
+        return LONG_INTEGER.test(source);
+      }
+    }
+  }
+  return false;
 }
 
-/** Whether JavaScript writes it otherwise. To a reader in Python or Go, 1.0 is not 1, and 1e+21 is no integer. */
-export function isRespelled(number: string): boolean {
-  return number !== String(Number(number));
+/** A bigint if `text` has all digits of an unsafe integer, as 1e30 has not. Otherwise `number`. */
+export function widened(number: number, text: string): number | bigint {
+  const [, whole, fraction = "", exponent = 0] = (Math.abs(number) > Number.MAX_SAFE_INTEGER && NUMBER.exec(text)) || [];
+  const shift = Number(exponent);
+  const isInteger = whole !== undefined && shift <= fraction.length && !/[1-9]/.test(fraction.slice(shift));
+  return isInteger ? BigInt(whole + fraction.slice(0, shift)) : number;
 }
 
-export function isRounded(number: string): boolean {
-  return isRespelled(number) && digitsOf(number) !== digitsOf(String(Number(number)));
+/** A number, unless that would write other digits. */
+export function narrowed(value: number | bigint): number | bigint {
+  return typeof value === "bigint" && String(Number(value)) === String(value) ? Number(value) : value;
 }
 
-/** The significant digits: "15" for both 1.50 and 15e2. */
-function digitsOf(number: string): string {
-  return /[1-9](?:\d*[1-9])?/.exec(number.replace(/\.|e.*/gi, ""))?.[0] ?? "";
+/** What a program gets for a stored number. */
+export function exact(number: number, text: string): number | bigint {
+  return narrowed(widened(number, text));
+}
+
+/** Whether a program gets other significant digits than `text` has. */
+export function isRounded(number: number, text: string): boolean {
+  const digitsOf = (spelled: string): string | undefined => /[1-9](?:\d*[1-9])?/.exec(spelled.replace(/\.|e.*/gi, ""))?.[0];
+  return digitsOf(text) !== digitsOf(String(exact(number, text)));
 }

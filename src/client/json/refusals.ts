@@ -6,7 +6,7 @@ const REPLACE = "To replace the whole value, use put; in a transaction, delete t
 const REMEDIES: Readonly<Record<string, string>> = {
   "a Date": "store it as a string or a number, or use a schema that revives it, such as z.coerce.date()",
   "a Promise": "await it",
-  "a bigint": "store it as a string",
+  "a bigint": "use a number, or a schema that revives it, such as z.coerce.bigint()",
   undefined: "use null",
 };
 
@@ -18,8 +18,8 @@ export function changed({ path, given, read }: Difference): TypeError {
 }
 
 /** For a value that `JSON.stringify` does not take. */
-export function formless(path: Path, value: unknown): TypeError {
-  return new TypeError(`${nameOf(path)} is ${kindOf(value)}, for which JSON has no form; ${remedyFor(value, undefined)}`);
+export function formless(value: unknown): TypeError {
+  return new TypeError(`it is ${kindOf(value)}, for which JSON has no form; ${remedyFor(value, undefined)}`);
 }
 
 export function circular(path: Path): TypeError {
@@ -27,18 +27,14 @@ export function circular(path: Path): TypeError {
 }
 
 /** For a change of `whole` that would take with it a part which the reader did not get as it is stored. */
-export function unseen(whole: Path, { path, read }: Difference, isRounded: boolean): TypeError {
-  const fate = isRounded ? "round" : read === undefined ? "erase" : "rewrite";
+export function unseen(whole: Path, { path, given, read }: Difference): TypeError {
+  const fate = JSON.isRawJSON(given) ? "round" : read === undefined ? "erase" : "rewrite";
   const remedy = {
     round: "store such a number as a string",
     erase: "use a schema that shows it, such as z.looseObject",
     rewrite: "use a schema that reads it as it is stored",
   }[fate];
   return new TypeError(`the change of ${nameOf(whole)} would ${fate} ${nameOf(path)}; ${remedy}. ${REPLACE}`);
-}
-
-export function rounded(path: Path): TypeError {
-  return new TypeError(`${nameOf(path)} would get a number that was rounded when it was read; store such a number as a string`);
 }
 
 /** For a field that the program has removed, but that the schema makes from a stored one of another name. */

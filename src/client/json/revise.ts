@@ -6,12 +6,12 @@ import { changed, surviving } from "./refusals.ts";
 import { parse, tryStringify } from "./source.ts";
 
 /** The new JSON text. Undefined if `source` has nothing to keep: the program has seen all of it, or cannot have read it. */
-export function revise<V>(source: string | undefined, given: V, schema: Schema<V> | undefined): string | undefined {
+export function revise<V>(source: string, given: V, schema: Schema<V> | undefined): string | undefined {
   const read = tryParse(source, schema); // anew, because the program may have changed the one that it got
-  if (source === undefined || read === undefined || tryStringify(read) === source) {
+  if (read === undefined || tryStringify(read) === source) {
     return undefined;
   }
-  const write = (writesDefaults: boolean): string => checked(merge(source, { read, given }, writesDefaults), given, schema);
+  const write = (writesDefaults: boolean): string => checked(merge(source, { read, given }, writesDefaults), given, schema, source);
   if (schema === undefined) {
     return write(false);
   }
@@ -25,8 +25,8 @@ export function revise<V>(source: string | undefined, given: V, schema: Schema<V
   }
 }
 
-function checked<V>(merged: string, given: V, schema: Schema<V> | undefined): string {
-  const readBack = parse(merged, schema);
+function checked<V>(merged: string, given: V, schema: Schema<V> | undefined, replaced: string): string {
+  const readBack = parse(merged, schema, replaced);
   const difference = differenceOf(given, readBack);
   if (difference !== undefined) {
     throw changed(difference);
@@ -49,9 +49,9 @@ function withoutHidden(source: string, read: unknown): string {
   return JSON.stringify(stored);
 }
 
-function tryParse<V>(source: string | undefined, schema: Schema<V> | undefined): V | undefined {
+function tryParse<V>(source: string, schema: Schema<V> | undefined): V | undefined {
   try {
-    return source === undefined ? undefined : parse(source, schema);
+    return parse(source, schema);
   } catch {
     return undefined;
   }

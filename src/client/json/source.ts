@@ -1,16 +1,30 @@
 /** From a value to JSON text and back, with errors that name the field. */
 import type { Schema } from "../api.ts";
 import { below, isObject, type Path } from "./compare.ts";
+import { exact, mayHaveLongInteger, parseNumbers } from "./numbers.ts";
 import { circular, formless, nameOf } from "./refusals.ts";
+import { validateExactly } from "./stand-ins.ts";
 
-export function parse<V>(source: string, schema: Schema<V> | undefined): V {
-  if (schema === undefined) {
-    return JSON.parse(source);
+/** If `source` is about to be written, `replaced` is the text before it, or empty. */
+export function parse<V>(source: string, schema?: Schema<V>, replaced?: string): V {
+  if (!mayHaveLongInteger(source)) {
+    return schema === undefined ? JSON.parse(source) : validate(JSON.parse(source), schema);
   }
-  const result = schema["~standard"].validate(JSON.parse(source));
+  if (schema === undefined) {
+    return parseNumbers(source, exact) as V;
+  }
+  const { value, rounded } = validateExactly(source, (input) => validate(input, schema));
+  if (replaced !== undefined && !new Set(rounded.map(String)).isSubsetOf(new Set(replaced.match(/-?\d{16,}/g)))) {
+    throw new TypeError("the schema may have rounded an integer above 2^53; let it take a bigint, as z.coerce.bigint() does");
+  }
+  return value;
+}
+
+function validate<V>(input: unknown, schema: Schema<V>): V {
+  const result = schema["~standard"].validate(input);
   if ("then" in result) {
     result.catch(() => undefined); // the error below takes its place
-    throw new TypeError("the schema is asynchronous; expected one that answers at once");
+    throw new TypeError("the schema is asynchronous, or one of its checks has thrown; expected one that answers at once");
   }
   if (result.issues !== undefined) {
     const lines = Array.from(result.issues, ({ message, path: steps = [] }) => {
@@ -29,9 +43,14 @@ function stepOf(step: unknown): string | number {
 }
 
 export function stringify(value: unknown): string {
-  const source = tryStringify(value) ?? JSON.stringify(value, refuseFormless()); // a replacer is slow, so it only finds the cause
+  let source: string | undefined;
+  try {
+    source = JSON.stringify(value);
+  } catch {
+    source = JSON.stringify(value, newReplacer()); // a replacer is slow, so it is only the second try
+  }
   if (source === undefined) {
-    throw formless(undefined, value);
+    throw formless(value);
   }
   return source;
 }
@@ -39,27 +58,24 @@ export function stringify(value: unknown): string {
 /** `undefined` if JSON has no form for the value. */
 export function tryStringify(value: unknown): string | undefined {
   try {
-    return JSON.stringify(value);
+    return stringify(value);
   } catch {
-    return undefined; // `stringify` tells why
+    return undefined;
   }
 }
 
-/** Makes a replacer that throws where `JSON.stringify` would, but with the path. */
-function refuseFormless(): (this: unknown, name: string, part: unknown) => unknown {
+/** It writes a bigint as digits, and refuses a cycle with its path. */
+function newReplacer(): (this: unknown, name: string, part: unknown) => unknown {
   const open: Array<{ readonly part: unknown; readonly path: Path }> = [];
   return function (name, part) {
     while (open.length > 0 && open.at(-1)?.part !== this) {
       open.pop();
     }
     const path = open.length === 0 ? undefined : below(open.at(-1)?.path, Array.isArray(this) ? Number(name) : name);
-    if (typeof part === "bigint") {
-      throw formless(path, part);
-    }
     if (isObject(part) && open.some((outer) => outer.part === part)) {
       throw circular(path);
     }
     open.push({ part, path });
-    return part;
+    return typeof part === "bigint" ? JSON.rawJSON(String(part)) : part;
   };
 }

@@ -294,4 +294,18 @@ for (const [library, schema] of Object.entries(SCHEMAS)) {
   cases[`${library}: a write reads back as given, or is refused and changes nothing`] = (db, { client }) => checkWrites(db, client, schema);
   cases[`${library}: an update of one field leaves the others as they are stored`] = (db) => checkUpdates(db, schema);
 }
+cases["a long id keeps its digits through a get and a put, and through a move in a transaction"] = async (raw) => {
+  const stored = '{"id":1234567890123456789}';
+  for (const schema of [undefined, z.object({ id: z.number() }), v.object({ id: v.number() }), type({ id: "number" })]) {
+    const db = viewOf(raw, schema);
+    await raw.put("open", stored);
+    await db.put("open", (await db.get("open")) ?? fail());
+    equal(await raw.get("open"), stored);
+    await db.transact(async (tx) => {
+      tx.put("done", (await tx.get("open")) ?? fail());
+      tx.delete("open");
+    });
+    equal(await raw.get("done"), stored);
+  }
+};
 testCases("values in JSON", cases);

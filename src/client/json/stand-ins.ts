@@ -1,0 +1,60 @@
+/**
+ * Takes long integers through a schema. `z.number()` refuses a bigint, so the schema checks a number nearby, a stand-in, and the integer
+ * takes its place in the output. If a stand-in does not come out, the schema may have converted it: it runs again with the bigint.
+ */
+import { unshared } from "./copy.ts";
+import { narrowed, parseNumbers, widened } from "./numbers.ts";
+
+/** `rounded` has the integers that the schema may have converted, and for which it takes no bigint. */
+export function validateExactly<V>(source: string, validate: (input: unknown) => V): { value: V; rounded: readonly bigint[] } {
+  const stored = parseNumbers(source, widened);
+  const standIns = standInsFor(stored);
+  const integers = new Map<unknown, bigint>();
+  for (const [integer, standIn] of standIns) {
+    integers.set(standIn, integer).set(BigInt(standIn), integer).set(String(standIn), integer); // schemas coerce to these too
+  }
+  const missing = new Set(standIns.keys());
+  const restore = (part: unknown): unknown => {
+    const integer = integers.get(part);
+    if (integer === undefined) {
+      return part;
+    }
+    missing.delete(integer);
+    return typeof part === "number" ? narrowed(integer) : typeof part === "string" ? String(integer) : integer;
+  };
+  const run = (bigints: ReadonlySet<unknown>): V => {
+    const input = unshared(stored, (part) => (bigints.has(part) ? part : (standIns.get(part as bigint) ?? part)));
+    return unshared(validate(input), restore);
+  };
+  let first: { value: V } | { error: unknown };
+  try {
+    first = { value: run(new Set()) };
+  } catch (error) {
+    first = { error };
+  }
+  try {
+    return { value: "value" in first && missing.size === 0 ? first.value : run(missing), rounded: [] };
+  } catch {
+    if ("error" in first) {
+      throw first.error;
+    }
+    return { value: first.value, rounded: [...missing] };
+  }
+}
+
+/** Ids that follow each other round to the same number. Stand-ins keep their order, and look like nothing else that is stored. */
+function standInsFor(stored: unknown): Map<bigint, number> {
+  const parts = new Set<unknown>();
+  unshared(stored, (part) => parts.add(part));
+  const taken = new Set(parts.values().map(String));
+  const integers = [...parts].filter((part) => typeof part === "bigint").filter((integer) => Number.isFinite(Number(integer)));
+  const standIns = new Map<bigint, number>();
+  let last = -Number.MAX_VALUE;
+  for (const integer of integers.sort((one, other) => Number(one - other))) {
+    do {
+      last = Math.max(Number(integer), last + Math.abs(last) * Number.EPSILON);
+    } while ([last, BigInt(last)].map(String).some((text) => text !== String(integer) && taken.has(text)));
+    standIns.set(integer, last);
+  }
+  return standIns;
+}
