@@ -4,8 +4,9 @@
  */
 import { compareBytes } from "../../../base/bytes.ts";
 import { isOpenEnd, type RangeEnd } from "../model.ts";
+import type { Budget } from "../operations/budget.ts";
 import { NO_ROW, type Row } from "../versions/versions.ts";
-import { type Leaf, NO_LEAF } from "./index-leaves.ts";
+import { type Leaf, NO_LEAF, SKIP_UNITS } from "./index-leaves.ts";
 import type { KeyIndex } from "./key-index.ts";
 
 export class IndexCursor {
@@ -63,10 +64,7 @@ export class IndexCursor {
       return NO_ROW;
     }
     const { leaves } = this.index;
-    if (this.nextSlot >= leaves.count(this.nextLeaf)) {
-      this.nextLeaf = leaves.next(this.nextLeaf);
-      this.nextSlot = 0;
-    }
+    this.settle();
     if (this.nextLeaf === NO_LEAF || (this.nextLeaf === this.endLeaf && this.nextSlot === this.endSlot)) {
       this.exhausted = true;
       return NO_ROW;
@@ -76,6 +74,43 @@ export class IndexCursor {
     this.nextSlot++;
     this.exhausted = this.rangeEnd === undefined;
     return leaves.rowAt(this.leaf, this.slot);
+  }
+
+  private settle(): void {
+    const { leaves } = this.index;
+    if (this.nextSlot >= leaves.count(this.nextLeaf)) {
+      this.nextLeaf = leaves.next(this.nextLeaf);
+      this.nextSlot = 0;
+    }
+  }
+
+  /**
+   * Skips whole leaves while the budget lasts, and each is known to have at most `liveMax` keys that exist at revision `at`. Returns the
+   * number of those keys. Take a row before the next `park`.
+   */
+  skip(at: number, liveMax: number, budget: Budget): number {
+    if (this.exhausted || this.rangeEnd === undefined) {
+      return 0;
+    }
+    const { leaves } = this.index;
+    let keys = 0;
+    this.settle();
+    while (this.nextSlot === 0 && this.nextLeaf !== this.endLeaf && this.nextLeaf !== NO_LEAF && budget.left > 0) {
+      const live = leaves.liveAt(this.nextLeaf, at);
+      if (live > liveMax) {
+        break;
+      }
+      keys += live;
+      budget.left -= SKIP_UNITS;
+      this.nextLeaf = leaves.next(this.nextLeaf);
+    }
+    return keys;
+  }
+
+  /** As `next`, but it may skip keys that do not exist at revision `at`. A queue leaves long runs of them until it is compacted. */
+  nextAt(at: number, budget: Budget): Row {
+    this.skip(at, 0, budget);
+    return this.next();
   }
 
   /** Fills `rows` with what `next` would return, at most `most` and only from one leaf. Returns how many; 0 at the end. */

@@ -1,7 +1,8 @@
 /**
  * The leaves of the key index: sorted runs of versions (the newest of each key) in blocks of words outside the V8 heap. A leaf
  * keeps the prefix that its keys share and a head per key (`key-head.ts`), so that a lookup touches the keys themselves about
- * once. Knows nothing of the tree above; never frees versions.
+ * once. It also knows how many of its keys exist, and since when, so that a walk can skip it.
+ * Knows nothing of the tree above; never frees versions.
  */
 
 import { Cells } from "../versions/cells.ts";
@@ -20,13 +21,21 @@ const COUNT = 0;
 const PREFIX_LENGTH = 1;
 const BEFORE = 2;
 const NEXT = 3;
-const PREFIX = 4;
+/** The rows that are no tombstones. */
+const LIVE = 4;
+/** Two words, the low one first: a revision that no row of the leaf exceeds. */
+const WRITTEN_AT = 5;
+const PREFIX = 7;
 const HEADS = PREFIX + PREFIX_BYTES_MAX / 4;
 const ROWS = HEADS + LEAF_KEYS_MAX;
 const LEAF_WORDS = ROWS + LEAF_KEYS_MAX;
 const CHUNK_BITS = 8;
 const CHUNK_LEAVES = 1 << CHUNK_BITS;
 const CHUNK_MASK = CHUNK_LEAVES - 1;
+const WORD_VALUES = 2 ** 32;
+
+/** The work of skipping a leaf, which is a cache miss. */
+export const SKIP_UNITS = 0.1;
 
 /** A search key, as a range of the caller's bytes. The caller fills it in and reuses it. */
 export type Probe = { bytes: Uint8Array; from: number; end: number };
@@ -96,8 +105,47 @@ export class IndexLeaves {
     return this.wordsOf(leaf)[this.baseOf(leaf) + ROWS + slot] as Row;
   }
 
+  /** Whether the leaf's rows are also those of revision `at`. It may say no although they are. */
+  isCurrentAt(leaf: Leaf, at: number): boolean {
+    return this.writtenAt(leaf) <= at;
+  }
+
+  /** The number of the leaf's keys that exist at revision `at`; infinite if only its rows can tell. */
+  liveAt(leaf: Leaf, at: number): number {
+    return this.isCurrentAt(leaf, at) ? (this.wordsOf(leaf)[this.baseOf(leaf) + LIVE] as number) : Number.POSITIVE_INFINITY;
+  }
+
+  private writtenAt(leaf: Leaf): number {
+    const words = this.wordsOf(leaf);
+    const at = this.baseOf(leaf) + WRITTEN_AT;
+    return (words[at] as number) + (words[at + 1] as number) * WORD_VALUES;
+  }
+
+  private noteWrite(leaf: Leaf, revision: number): void {
+    if (revision > this.writtenAt(leaf)) {
+      this.set(leaf, WRITTEN_AT, revision >>> 0);
+      this.set(leaf, WRITTEN_AT + 1, Math.floor(revision / WORD_VALUES));
+    }
+  }
+
+  /** Counts a row that comes (1) or goes (-1). */
+  private countRow(leaf: Leaf, row: Row, change: 1 | -1): void {
+    if (!this.versions.isTombstone(row)) {
+      const words = this.wordsOf(leaf);
+      const at = this.baseOf(leaf) + LIVE;
+      words[at] = (words[at] as number) + change;
+    }
+  }
+
+  private addRow(leaf: Leaf, row: Row): void {
+    this.countRow(leaf, row, 1);
+    this.noteWrite(leaf, this.versions.revisionOf(row));
+  }
+
   /** Replaces a version of a key by another of the same key. */
   setRow(leaf: Leaf, slot: number, row: Row): void {
+    this.countRow(leaf, this.rowAt(leaf, slot), -1);
+    this.addRow(leaf, row);
     this.set(leaf, ROWS + slot, row);
   }
 
@@ -166,17 +214,22 @@ export class IndexLeaves {
     words[heads + slot] = headOf(bytes, keyFrom + (words[base + PREFIX_LENGTH] as number), keyFrom + keyLength);
     words[rows + slot] = row;
     words[base + COUNT] = count + 1;
+    this.addRow(leaf, row);
   }
 
   /** Gives an empty leaf its keys, which ascend. */
   fill(leaf: Leaf, rows: readonly Row[]): void {
     this.wordsOf(leaf).set(rows, this.baseOf(leaf) + ROWS);
     this.set(leaf, COUNT, rows.length);
+    for (const row of rows) {
+      this.addRow(leaf, row);
+    }
     this.computePrefix(leaf);
   }
 
   /** Takes a key out. The leaf may be empty afterwards. */
   remove(leaf: Leaf, slot: number): void {
+    this.countRow(leaf, this.rowAt(leaf, slot), -1);
     const words = this.wordsOf(leaf);
     const base = this.baseOf(leaf);
     const count = words[base + COUNT] as number;
@@ -191,8 +244,7 @@ export class IndexLeaves {
   split(leaf: Leaf, slot: number): Leaf {
     const right = this.create();
     const count = this.count(leaf);
-    this.copyRows(leaf, slot, right);
-    this.set(leaf, COUNT, slot);
+    this.moveRows(leaf, slot, right);
     const next = this.next(leaf);
     this.set(right, BEFORE, leaf);
     this.set(right, NEXT, next);
@@ -213,19 +265,25 @@ export class IndexLeaves {
 
   /** Appends all keys of `right`, the next leaf, and drops it. There is room. */
   merge(leaf: Leaf, right: Leaf): void {
-    this.copyRows(right, 0, leaf);
+    this.moveRows(right, 0, leaf);
     this.computePrefix(leaf);
     this.drop(right);
   }
 
-  /** Appends the rows of `from`, from `slot` on, to those of `to`; heads are computed by the caller. */
-  private copyRows(from: Leaf, slot: number, to: Leaf): void {
+  /** Moves the rows of `from`, from `slot` on, behind those of `to`; heads are computed by the caller. */
+  private moveRows(from: Leaf, slot: number, to: Leaf): void {
     const count = this.count(from);
     const had = this.count(to);
     const source = this.baseOf(from) + ROWS;
     const moved = this.wordsOf(from).subarray(source + slot, source + count);
     this.wordsOf(to).set(moved, this.baseOf(to) + ROWS + had);
     this.set(to, COUNT, had + count - slot);
+    this.set(from, COUNT, slot);
+    for (const row of moved) {
+      this.countRow(from, row, -1);
+      this.countRow(to, row, 1);
+    }
+    this.noteWrite(to, this.writtenAt(from));
   }
 
   /** Heads that were made for a prefix of `skipped` bytes stay unless it grows: new ones cost a cache miss for each key. */

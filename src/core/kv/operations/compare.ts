@@ -66,7 +66,7 @@ function* holdsForRange(mvcc: Mvcc, compare: Compare, at: number, budget: Budget
   const cursor = new IndexCursor(mvcc.index, compare.key, compare.rangeEnd);
   cursor.resume();
   let any = false;
-  for (let newest = cursor.next(); newest !== NO_ROW; newest = cursor.next()) {
+  for (let newest = cursor.nextAt(at, budget); newest !== NO_ROW; newest = cursor.nextAt(at, budget)) {
     const row = mvcc.existingAt(newest, at);
     if (row !== NO_ROW) {
       any = true;

@@ -65,8 +65,8 @@ function cursorOf({ index }: Mvcc, request: RangeRequest): IndexCursor | Backwar
   return isBackwards ? new BackwardCursor(index, key, rangeEnd) : new IndexCursor(index, key, rangeEnd);
 }
 
-/** The work of finding whether a key exists: at the newest revision, where its number tells, and at an older one. */
-const NEWEST_UNITS = 0.01;
+/** The work of finding whether a key exists: in a leaf that was not written since, where its number tells, and in another. */
+const CURRENT_UNITS = 0.01;
 const OLDER_UNITS = 0.2;
 /** The work of looking at a key that exists, and of adding it to a list of rows. */
 const VISIT_UNITS = 0.2;
@@ -188,18 +188,19 @@ export class RangeWork implements RangeScan {
   /** Walks on until the keys are counted, or the budget is used up. */
   private walk(sorted: SortedRows | undefined): void {
     const { mvcc, cursor, budget, at } = this;
-    const keyUnits = mvcc.isNewest(at) ? NEWEST_UNITS : OLDER_UNITS;
     cursor.resume();
     while (!this.isCounted) {
-      const affordable = budget.left / (keyUnits + (this.isCounting ? 0 : VISIT_UNITS + LIST_UNITS));
+      this.count += cursor.skip(at, this.isCounting ? LEAF_KEYS_MAX : 0, budget);
+      const affordable = this.isCounting ? LEAF_KEYS_MAX : budget.left / (VISIT_UNITS + LIST_UNITS);
       const length = cursor.read(step, Math.max(1, Math.ceil(affordable)));
       if (length === 0) {
         this.isCounted = true;
         return;
       }
-      budget.left -= length * keyUnits;
+      const isCurrent = mvcc.index.leaves.isCurrentAt(cursor.leaf, at);
+      budget.left -= length * (isCurrent ? CURRENT_UNITS : OLDER_UNITS);
       const last = step[length - 1] as Row;
-      const existing = mvcc.keepExisting(step, length, at);
+      const existing = mvcc.keepExisting(step, length, at, isCurrent);
       const visited = this.visitAll(existing, sorted);
       if (budget.left <= 0) {
         // The next slice reads again what this one has not visited.

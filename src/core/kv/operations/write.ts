@@ -141,7 +141,7 @@ export class WriteSet {
     let deleted = 0;
     const cursor = new IndexCursor(mvcc.index, request.key, request.rangeEnd);
     cursor.resume();
-    for (let newest = cursor.next(); newest !== NO_ROW; newest = cursor.next()) {
+    for (let newest = cursor.nextAt(this.revision, budget); newest !== NO_ROW; newest = cursor.nextAt(this.revision, budget)) {
       budget.left -= 0.2;
       let last = newest;
       if (!mvcc.versions.isTombstone(newest)) {

@@ -192,22 +192,18 @@ export class Mvcc {
     return row === NO_ROW || versions.isTombstone(row) ? NO_ROW : row;
   }
 
-  /** Whether no version is newer than revision `at`, not even one of a command under way. */
-  isNewest(at: number): boolean {
-    const { log } = this;
-    return log.first === log.end || this.versions.revisionOf(log.at(log.end - 1)) <= at;
-  }
-
-  /** `existingAt` for the first `length` of `rows`, in place and without the gaps. Returns how many are left. */
-  keepExisting(rows: Uint32Array, length: number, at: number): number {
+  /**
+   * `existingAt` for the first `length` of `rows`, in place and without the gaps. Returns how many are left.
+   * If they `areCurrent`, none is newer than `at`. Then their numbers tell all, and no row is fetched.
+   */
+  keepExisting(rows: Uint32Array, length: number, at: number, areCurrent: boolean): number {
     const { versions } = this;
-    const isNewest = this.isNewest(at); // then the numbers tell all, and no row is fetched
-    if (!isNewest) {
+    if (!areCurrent) {
       versions.prefetchPast(rows, length, at);
     }
     let kept = 0;
     for (let i = 0; i < length; i++) {
-      const row = isNewest ? (rows[i] as Row) : this.existingAt(rows[i] as Row, at);
+      const row = areCurrent ? (rows[i] as Row) : this.existingAt(rows[i] as Row, at);
       if (row !== NO_ROW && !versions.isTombstone(row)) {
         rows[kept++] = row;
       }

@@ -4,6 +4,7 @@
  */
 import { LONG_BYTES } from "../../../../base/hash-lanes.ts";
 import { AuthTable } from "../../auth/auth-table.ts";
+import { IndexCursor } from "../../index/index-cursor.ts";
 import { IndexLeaves } from "../../index/index-leaves.ts";
 import { KeyIndex } from "../../index/key-index.ts";
 import { SortedRows } from "../../index/sorted-rows.ts";
@@ -52,7 +53,7 @@ export function countShortcuts(): ReadonlyMap<string, number> {
   count("a put is read in place", [store, store["plainPut"]], (_, isDone) => isDone);
   count("a put is not read in place", [store, store["plainPut"]], (_, isDone) => !isDone);
   count("a write is taken back", [mvcc, mvcc.undo]);
-  count("a read skips the versions of keys", [mvcc, mvcc.isNewest], (_, isNewest) => isNewest);
+  count("a read skips the versions of keys", [IndexLeaves.prototype, IndexLeaves.prototype.isCurrentAt], (_, isCurrent) => isCurrent);
   count(
     "a compaction begins at a chunk's total",
     [log, log.freedAt],
@@ -75,6 +76,7 @@ export function countShortcuts(): ReadonlyMap<string, number> {
   const [leaves, index, sorted] = [IndexLeaves.prototype, KeyIndex.prototype, SortedRows.prototype];
   count("a leaf splits", [leaves, leaves.split], (self, right) => self.count(right) > 0);
   count("leaves merge", [leaves, leaves.merge]);
+  count("a count skips leaves", [IndexCursor.prototype, IndexCursor.prototype.skip], (_, keys) => keys > 0);
   count("a leaf moves", [leaves, leaves.shrink], (_, leaf) => leaf !== 0);
   count("the index has three levels", [index, index["addChild"]], (self) => !self["root"].lowest);
   count("an empty leaf goes", [index, index["dropEmptyLeaf"]]);
