@@ -144,6 +144,11 @@ export class HttpStream {
     }
   }
 
+  /** Lets the open streams of the connection finish, and takes no new ones. */
+  drainConnection(): void {
+    this.host.drain("draining");
+  }
+
   /** Breaks the response off. Other streams of the connection go on. */
   destroy(): void {
     if (this.state !== "over") {

@@ -6,7 +6,7 @@ import type { HeaderFields } from "./http2/hpack-decoder.ts";
 import { MethodCounts } from "./terms/call-counts.ts";
 import type { Caller } from "./terms/caller.ts";
 import { EMPTY_METADATA, fieldOf, type Metadata, metadataFromFields } from "./terms/metadata.ts";
-import type { GrpcServices, Rejection, StreamHandler, UnaryHandler } from "./terms/service.ts";
+import type { Barring, GrpcServices, StreamHandler, UnaryHandler } from "./terms/service.ts";
 import { GRPC_STATUS } from "./terms/status.ts";
 import { parseTimeout } from "./timeout.ts";
 
@@ -19,7 +19,7 @@ export interface Origins {
 type Routes = GrpcServices & { readonly http?: Origins };
 
 /** An answer that needs no handler. */
-export interface Refusal extends Rejection {
+export interface Refusal extends Barring {
   readonly httpStatus: string;
 }
 

@@ -583,7 +583,10 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
       call.onEndStream();
     }
     if (head.refusal !== undefined && this.streams.get(stream) === call) {
-      const { status, message, trailers = EMPTY_METADATA, httpStatus } = head.refusal;
+      const { status, message, trailers = EMPTY_METADATA, httpStatus, endsConnection } = head.refusal;
+      if (endsConnection === true) {
+        this.drain();
+      }
       call.abort({ status, message, trailers }, undefined, httpStatus);
     }
   }

@@ -3,7 +3,7 @@
 import { checkRoot, checkUser } from "../../core/kv/auth/rights.ts";
 import type { ServerConfig } from "../../core/server/terms/config.ts";
 import type { Caller } from "../../grpc/terms/caller.ts";
-import type { GrpcServices, Rejection } from "../../grpc/terms/service.ts";
+import type { Barring, GrpcServices, Rejection } from "../../grpc/terms/service.ts";
 import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.ts";
 import { trailersOf } from "./terms/synod-errors.ts";
 
@@ -179,10 +179,11 @@ export function barAt(
   { adminFrom = "loopback", areUsersOn = () => false, onRefusal }: BarOptions = {},
 ): NonNullable<GrpcServices["bar"]> {
   const rules = new Map(rpcs.map(({ path, access }) => [path, access]));
-  const refusalOf = (path: string, caller: Caller): Rejection | undefined => {
+  const refusalOf = (path: string, caller: Caller): Barring | undefined => {
     const lack = lackOf(admission, caller);
     if (lack !== undefined) {
-      return barred(GRPC_STATUS.UNAUTHENTICATED, `${lack} Nothing was changed.`, caller);
+      // Clients read their certificate when they dial. One that kept this connection would never show a renewed one.
+      return { ...barred(GRPC_STATUS.UNAUTHENTICATED, `${lack} Nothing was changed.`, caller), endsConnection: caller.isEncrypted };
     }
     if (caller.isGuest === true && !FOR_GUESTS.test(path)) {
       return { status: GRPC_STATUS.UNAVAILABLE, message: NO_PLACE };

@@ -11,6 +11,7 @@ import { decodeCommand } from "../../core/kv/operations/command.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import { LimitedLog } from "../../core/server/monitors/limited-log.ts";
 import type { Logger } from "../../core/server/terms/logger.ts";
+import type { CertificateLabel } from "../../grpc/terms/caller.ts";
 import { type Metadata, metadataGet } from "../../grpc/terms/metadata.ts";
 import type { Micros } from "../../paxos/terms/ids.ts";
 import { firstRangeOf } from "./audit/writes.ts";
@@ -58,9 +59,9 @@ export class ClientLog {
   };
 
   /** See `TlsServerOptions.onRefused`. */
-  readonly onRefused = (address: string, reason: string): void => {
-    if (this.refusals.admits(`${hostOf(address)} ${reason}`, this.clock.nowMicros())) {
-      this.log.log("warn", "client-refused", `A client was turned away: ${reason}.`, { caller: address });
+  readonly onRefused = (address: string, reason: string, certificate?: CertificateLabel): void => {
+    if (this.refusals.admits(`${hostOf(address)} ${reason} ${certificate?.commonName}`, this.clock.nowMicros())) {
+      this.log.log("warn", "client-refused", `A client was turned away: ${reason}.`, { caller: address, ...certificate });
     }
   };
 

@@ -12,6 +12,9 @@ type Socket = { readonly remoteAddress?: string | undefined; readonly remotePort
 /** A certificate's own SHA-256 fingerprint, and whether it is valid for a host. */
 export type SharedCertificate = { readonly fingerprint: string; readonly isFor: (host: string) => boolean };
 
+/** Tells an operator which certificate is meant. Whoever made the certificate chose these texts. */
+export type CertificateLabel = { readonly commonName: string; readonly issuer: string; readonly serial: string; readonly validTo: string };
+
 /** The proof given in the TLS handshake: knowledge of a cluster secret, or ownership of a trusted certificate. */
 export type Proof =
   | { readonly kind: "secret"; readonly fingerprint: string }

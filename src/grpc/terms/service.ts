@@ -135,6 +135,9 @@ export type StreamHandler = (stream: ServerStream) => void;
 /** The answer to a request that reaches no handler. */
 export type Rejection = { readonly status: GrpcStatus; readonly message: string; readonly trailers?: Metadata };
 
+/** The answer to a call that its caller may not make. `endsConnection`: only another handshake can help, so the caller has to dial again. */
+export type Barring = Rejection & { readonly endsConnection?: boolean };
+
 /** The errors for requests that no handler has seen, and that therefore had no effect. */
 export interface Unhandled {
   /** Sent whenever a unary call ends before its request is complete, including at a deadline or a shutdown. */
@@ -164,7 +167,7 @@ export interface GrpcServices extends Handlers {
    * Why `caller` may not make the calls of `path`, or undefined where it may. Asked once a connection and kind of request.
    * Default: everything is allowed.
    */
-  readonly bar?: (path: string, caller: Caller) => Rejection | undefined;
+  readonly bar?: (path: string, caller: Caller) => Barring | undefined;
   /**
    * A limit has refused a call of the client at `address`, or ended or held back its connection. `trailers` are those of a refused call.
    * It may be called very often.

@@ -1,6 +1,7 @@
 /** What one certificate says. Node reads most of it; the fields that it does not show are picked from the DER that it has parsed. */
 import type { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
+import type { CertificateLabel } from "../terms/caller.ts";
 import { BOOLEAN, check, INTEGER, inside, type Value, valuesIn } from "./der.ts";
 
 /** The extensions that verification knows, by their object identifiers in hex. */
@@ -65,6 +66,19 @@ export function pathLengthOf(fields: Fields): number {
 
 /** As in Go, the last of several counts: Active Directory writes `CN=Users/CN=alice`. */
 export const commonNameOf = onceEach((certificate): string => [certificate.toLegacyObject().subject?.CN].flat().at(-1) ?? "");
+
+/** Longer texts are cut, because anybody can show a certificate. */
+const LABEL_LENGTH_MAX = 128;
+
+export function labelOf(certificate: X509Certificate): CertificateLabel {
+  const cut = (text = ""): string => text.slice(0, LABEL_LENGTH_MAX);
+  return {
+    commonName: cut(commonNameOf(certificate)),
+    issuer: cut(certificate.issuer).replaceAll("\n", ", "),
+    serial: cut(certificate.serialNumber),
+    validTo: certificate.validTo,
+  };
+}
 
 /** The DNS names among its alternative names, in lower case. */
 export function hostNamesOf(certificate: X509Certificate): readonly string[] {

@@ -5,10 +5,10 @@
 import { constants, type X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { createServer, type Server, type TLSSocket, type TlsOptions } from "node:tls";
-import { type Caller, callerOf } from "../terms/caller.ts";
+import { type Caller, type CertificateLabel, callerOf } from "../terms/caller.ts";
 import { SOCKET_BYTES_HIGH } from "../terms/limits.ts";
 import { anchorsOf } from "./anchors.ts";
-import { commonNameOf, namesHost } from "./certificate.ts";
+import { commonNameOf, labelOf, namesHost } from "./certificate.ts";
 import { type Chain, certificatesIn, descendsFrom, shownOn, verify } from "./chain.ts";
 import { isForHost, type KeyPair } from "./client.ts";
 import { ciphersOf, type TlsPolicy, USUAL_POLICY } from "./policy.ts";
@@ -35,9 +35,12 @@ export type TlsServerOptions = {
   readonly revoked?: Revoked | undefined;
   readonly policy?: TlsPolicy | undefined;
   readonly handshakeMsMax: number;
-  /** A handshake failed, or a caller without a secret showed no good certificate; `reason` is for people. `fingerprint`: of the secret that it named, which is not ours. */
-  readonly onRefused?: ((caller: string, reason: string, fingerprint?: string) => void) | undefined;
+  /** A handshake failed, or a caller without a secret showed no good certificate; `reason` is for people. */
+  readonly onRefused?: ((caller: string, reason: string, shown?: Shown) => void) | undefined;
 };
+
+/** What a refused caller showed: the fingerprint of a secret that is not ours, or a certificate. */
+export type Shown = { readonly fingerprint?: string | undefined; readonly certificate?: CertificateLabel };
 
 /** The result of the handshake for one caller. */
 type Finding = Pick<Caller, "proof" | "flaw" | "offersHttp1">;
@@ -100,7 +103,7 @@ export class TlsServer {
       }
       const reason =
         unknown === undefined ? (handshakeProblem(error)?.text ?? error.code ?? error.message) : differentSecrets(unknown, secrets);
-      options.onRefused?.(callerOf(socket).address, reason, unknown);
+      options.onRefused?.(callerOf(socket).address, reason, { fingerprint: unknown });
     });
   }
 
@@ -157,11 +160,11 @@ export class TlsServer {
     const [certificate] = shown;
     const chain = verify(socket, shown, { anchors: this.anchors, use: "clientAuth", revoked });
     if ("text" in chain) {
-      return this.refuse(address, chain.text);
+      return this.refuse(address, certificate, chain.text);
     }
     const flaw = this.flawOf(certificate);
     if (flaw !== undefined) {
-      return this.refuse(address, flaw);
+      return this.refuse(address, certificate, flaw);
     }
     const authority = chain.findLast((one) => this.anchors.includes(one)) ?? certificate;
     const proof = {
@@ -180,8 +183,8 @@ export class TlsServer {
     return authorities.length > 0 && descendsFrom(certificate, [...shown, ...issuers], authorities);
   }
 
-  private refuse(address: string, flaw: string): Finding {
-    this.options.onRefused?.(address, `its certificate ${flaw}`);
+  private refuse(address: string, certificate: X509Certificate, flaw: string): Finding {
+    this.options.onRefused?.(address, `its certificate ${flaw}`, { certificate: labelOf(certificate) });
     return { proof: null, flaw };
   }
 

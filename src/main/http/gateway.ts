@@ -221,6 +221,9 @@ export class Gateway implements HttpHandler {
       incoming.readBody((body) => {
         const request = { connection, caller, headers, metadata: metadataOf(headers), query, response };
         if (barred !== undefined) {
+          if (barred.endsConnection === true) {
+            connection.drain();
+          }
           sendFailure(response, { status: barred.status, text: barred.message, trailers: barred.trailers ?? [] });
         } else if (page !== undefined) {
           page.show(request);

@@ -22,6 +22,7 @@ export function exchangeOf(stream: HttpStream, body: Buffer | null): Exchange {
     answered: (bytes) => stream.flows.grew(bytes),
     pours: (heldBytes) => stream.pour(heldBytes),
     poured: () => stream.flows.end(stream.stream),
+    drain: () => stream.drainConnection(),
     shutDown: () => stream.destroy(),
   };
   return { method, url, headers, connection, response: new Http2Response(stream, method !== "HEAD"), readBody: (done) => done(body) };

@@ -30,7 +30,7 @@ export interface HttpResponse extends EventEmitter {
 }
 
 /** What carries a request and counts its memory: a connection in HTTP/1, a stream in HTTP/2. */
-export type Carrier = Pick<HttpConnection, "caller" | "isTight" | "answered" | "pours" | "poured" | "shutDown"> & {
+export type Carrier = Pick<HttpConnection, "caller" | "isTight" | "answered" | "pours" | "poured" | "drain" | "shutDown"> & {
   /** Only in HTTP/1, where a client can see whether a message was split. */
   readonly hasSpare?: (bytes: number) => boolean;
 };

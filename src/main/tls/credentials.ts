@@ -298,7 +298,7 @@ export class Credentials {
         callerNames: config.clientCertificate?.names,
         callerHosts: config.clientCertificate?.hosts,
         revoked: client?.revoked,
-        onRefused: this.clients.onRefused,
+        onRefused: (caller, reason, shown) => this.clients.onRefused(caller, reason, shown?.certificate),
       }),
       paxos: new TlsServer({
         ...common,
@@ -309,7 +309,7 @@ export class Credentials {
         callerHosts: config.peerCertificate?.hosts,
         usersCa: config.peerNames === null && config.peerCertificate?.hosts === undefined ? client?.ca : undefined,
         revoked: paxos?.revoked,
-        onRefused: (caller, reason, fingerprint = NO_SECRET) => this.peers.turnedAway(caller, reason, fingerprint !== NO_SECRET),
+        onRefused: (caller, reason, { fingerprint = NO_SECRET } = {}) => this.peers.turnedAway(caller, reason, fingerprint !== NO_SECRET),
       }),
     };
   }

@@ -1,7 +1,9 @@
 /** An operator finds a troublesome client in the log of a real server that has etcd's flags. */
-import { doesNotMatch, equal, match } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
+import { connect } from "node:http2";
 import { createConnection } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -11,7 +13,7 @@ import { BalancingClient } from "../../support/balancing-client.ts";
 import { askHttp } from "../../support/http-ask.ts";
 import { ROOT } from "../../support/processes.ts";
 import { withServers } from "../../support/stores.ts";
-import { until } from "../../support/wait.ts";
+import { until, within } from "../../support/wait.ts";
 
 const pem = (name: string): string => join(ROOT, "src/grpc/testdata", `${name}.pem`);
 
@@ -32,9 +34,14 @@ test("--warning-apply-duration logs a slow read with its address, keys, size and
     doesNotMatch(server.log, /private/);
   }));
 
-test("a client without a certificate is logged once, with its address and the reason; a TCP probe is not", () => {
-  const etcdFlags = ["--cert-file", pem("server"), "--key-file", pem("server-key"), "--trusted-ca-file", pem("ca"), "--client-cert-auth"];
-  return withServers("Synod", { byEtcdFlags: true, etcdFlags, waits: false }, async (servers) => {
+const WANTS_CERTIFICATES = {
+  byEtcdFlags: true,
+  etcdFlags: ["--cert-file", pem("server"), "--key-file", pem("server-key"), "--trusted-ca-file", pem("ca"), "--client-cert-auth"],
+  waits: false,
+};
+
+test("a client without a certificate is logged once, with its address and the reason; a TCP probe is not", () =>
+  withServers("Synod", WANTS_CERTIFICATES, async (servers) => {
     const server = servers.cluster.server(0);
     await until("the start", () => /caught-up/.exec(server.log));
     const probe = createConnection(splitAddress(server.clientAddress));
@@ -46,5 +53,30 @@ test("a client without a certificate is logged once, with its address and the re
     const lines = await until("the line", () => server.log.match(/.*client-refused.*/g));
     equal(lines.length, 1, server.log);
     match(lines.join(), /"caller":"127\.0\.0\.1:\d+".*it showed no certificate/);
-  });
-});
+  }));
+
+test("a refused certificate is named in the log, and its connection is ended, so that the client can show a renewed one", () =>
+  withServers("Synod", WANTS_CERTIFICATES, async (servers) => {
+    const server = servers.cluster.server(0);
+    await until("the start", () => /caught-up/.exec(server.log));
+    const read = (name: string): string => readFileSync(pem(name), "utf8");
+    const [ca, own] = [read("ca"), { cert: read("other"), key: read("other-key") }];
+
+    const { status, headers } = await askHttp(server.clientAddress, "/v3/kv/range", "{}", { ca, own });
+    deepEqual([status, headers.connection], [401, "close"]);
+    for (const [path, type] of [
+      ["/etcdserverpb.KV/Range", "application/grpc"],
+      ["/v3/kv/range", "application/json"],
+    ]) {
+      const session = connect(`https://${server.clientAddress}`, { ca, ...own });
+      const call = session.request({ ":method": "POST", ":path": path, "content-type": type, te: "trailers" });
+      const [[answer]] = await within("GOAWAY", Promise.all([once(call.end("{}").resume(), "response"), once(session, "goaway")]));
+      equal(answer["grpc-status"] ?? answer[":status"], type === "application/grpc" ? "16" : 401);
+      session.destroy();
+    }
+
+    const [line] = await until("the line", () => /.*client-refused.*/.exec(server.log));
+    const { commonName, issuer, serial, validTo } = JSON.parse(line);
+    const shown = new X509Certificate(own.cert);
+    deepEqual([`CN=${commonName}`, issuer, serial, validTo], [shown.subject, shown.issuer, shown.serialNumber, shown.validTo]);
+  }));
