@@ -120,10 +120,14 @@ export interface Channel {
   readonly hasRoom: boolean;
   /** Whether it still waits for DNS to give the addresses of the host. */
   readonly isLookingUp?: boolean;
+  /** Whether it still waits for the machine to accept the connection. */
+  readonly isDialling?: boolean;
   /** `message` must not change until the call ends. Always resolves: errors are a status. */
   unary(path: string, message: Uint8Array, options?: CallOptions): Promise<UnaryReply>;
   /** Opens a streaming call of any kind; its headers leave at once. */
   open(path: string, events: ClientStreamEvents, options?: CallOptions): ClientStream;
+  /** Takes no new calls, and closes once the open ones have ended, as after the server's goodbye. */
+  retire?(reason: string): void;
   /** Ends open calls with CANCELLED and closes after what is queued was written; none of the channel's events follows. */
   close(): void;
   /** Ends the connection at once, whether the other side is there or not: what was queued is lost. None of the channel's events follows. */

@@ -112,6 +112,12 @@ export class ClientConnection implements SessionRole, ClientCallHost {
     return this.begin(path, events, options) ?? CLOSED_STREAM;
   }
 
+  /** See `Channel.retire`. */
+  retire(reason: string): void {
+    this.goodbye ??= reason;
+    this.leaveIfIdle();
+  }
+
   /** Ends all calls with CANCELLED, says goodbye and ends the connection. */
   close(): void {
     for (const call of [...this.calls.values()]) {

@@ -90,12 +90,20 @@ class SocketChannel implements Channel, ClientOwner {
     return this.connection.hasRoom;
   }
 
+  get isDialling(): boolean {
+    return this.link.socket.connecting;
+  }
+
   unary(path: string, message: Uint8Array, options: CallOptions = {}): Promise<UnaryReply> {
     return this.connection.unary(path, message, options);
   }
 
   open(path: string, events: ClientStreamEvents, options: CallOptions = {}): ClientStream {
     return this.connection.open(path, events, options);
+  }
+
+  retire(reason: string): void {
+    this.connection.retire(reason);
   }
 
   close(): void {

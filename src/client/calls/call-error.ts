@@ -3,6 +3,7 @@ import type { CallStatus } from "../../grpc/channel.ts";
 import { type Metadata, metadataGet } from "../../grpc/terms/metadata.ts";
 import { GRPC_STATUS, type GrpcStatus } from "../../grpc/terms/status.ts";
 import { isRefusedProof } from "../../grpc/tls/reasons.ts";
+import { hasCode } from "../checks.ts";
 import { type Outcome, StoreError, type StoreErrorCode } from "../error.ts";
 
 /** The trailer in which Synod states the outcome of a failed write. */
@@ -227,6 +228,11 @@ export function causeCodesOf(error: unknown): readonly unknown[] {
 /** Whether a handshake has failed, because one side did not accept the secret or certificate of the other. */
 export function isHandshakeRefused(error: unknown): boolean {
   return error instanceof StoreError && isRefusedProof(Object(error.cause).code);
+}
+
+/** Whether a server has not accepted the client's proof, or the client the server's. etcd says so in the handshake, and Synod in its answer. */
+export function isProofRefused(error: unknown): boolean {
+  return isHandshakeRefused(error) || (hasCode(error, "unauthenticated") && hasServerCode(error, "certificate-refused"));
 }
 
 /** Groups servers that failed in the same way: `no connection to a:1, b:1 (connection refused); c:1 did not answer in time`. */

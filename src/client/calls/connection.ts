@@ -5,7 +5,7 @@ import { GRPC_STATUS } from "../../grpc/terms/status.ts";
 import { StoreError } from "../error.ts";
 import { runtime } from "../runtime.ts";
 import type { Method } from "../wire/protobuf.ts";
-import { fromCallStatus, REQUEST_TOO_LARGE } from "./call-error.ts";
+import { fromCallStatus, isProofRefused, REQUEST_TOO_LARGE } from "./call-error.ts";
 import { type DialBounds, Line, type LineSettings } from "./line.ts";
 import type { OwnCluster } from "./own-cluster.ts";
 
@@ -54,7 +54,11 @@ export class Connection {
       }
       // Servers and proxies retire old connections while calls are on their way. The next connection takes those.
       if (!isFirst || reply.ending !== "untouched" || reply.status !== GRPC_STATUS.UNAVAILABLE) {
-        throw fromCallStatus(reply, this.endpoint);
+        const error = fromCallStatus(reply, this.endpoint);
+        if (isProofRefused(error)) {
+          channel.retire?.("it does not accept our certificate"); // only a new connection can show a renewed one
+        }
+        throw error;
       }
     }
   }

@@ -3,11 +3,11 @@
  * a write a second time unless that is safe: the write is repeatable, or the first attempt provably had no effect.
  */
 import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.ts";
-import { isPassing } from "../checks.ts";
+import { isPassing, isRefusedByAll } from "../checks.ts";
 import { type Outcome, StoreError } from "../error.ts";
 import { runtime } from "../runtime.ts";
 import { type Bounds, backOff } from "../waiting.ts";
-import { combine, failedBy, isHandshakeRefused, isSilent } from "./call-error.ts";
+import { combine, failedBy, isProofRefused, isSilent } from "./call-error.ts";
 import { type AttemptBounds, Connection } from "./connection.ts";
 import { LOOKING_UP } from "./line.ts";
 import { OTHER_CLUSTER, type OwnCluster } from "./own-cluster.ts";
@@ -124,10 +124,12 @@ export class Servers {
           }
           failures = noted(failures, error);
           outcome = kind !== "read" && error.outcome === "unknown" ? "unknown" : outcome;
-          if (isPassing(error)) {
+          // While a CA is replaced, the next server may accept a certificate that this one refuses.
+          const isOfThisServer = isPassing(error) || (isProofRefused(error) && !isRefusedByAll(error));
+          if (isOfThisServer) {
             this.avoid(endpoint);
           }
-          if (!isPassing(error) || (kind === "once" && outcome === "unknown")) {
+          if (!isOfThisServer || (kind === "once" && outcome === "unknown")) {
             throw combine(failures, outcome);
           }
         }
@@ -154,7 +156,8 @@ export class Servers {
 
   /** After a round without effect. A wrong address should not take the whole timeout to show, but a slow lookup may still find a server. */
   private givesUp(kind: RequestKind, failures: readonly StoreError[]): boolean {
-    const isNobodyThere = failures.every((failure) => failure.code === "connection" && failure.outcome === "not-applied");
+    const isShut = (failure: StoreError): boolean => failure.code === "connection" || isProofRefused(failure);
+    const isNobodyThere = failures.every((failure) => isShut(failure) && failure.outcome === "not-applied");
     const isLookingUp = failures.some((failure) => failedBy(failure, LOOKING_UP));
     return !isLookingUp && (isNobodyThere || (this.settings.failsFast && kind !== "repeatable"));
   }
@@ -162,7 +165,7 @@ export class Servers {
   /** One server with a wrong certificate must not end a command that the others may take again. */
   private isRefusedByAll(failures: readonly StoreError[]): boolean {
     const now = runtime.steadyMs();
-    const isRefused = this.settings.endsIfRefused && failures.every(isHandshakeRefused);
+    const isRefused = this.settings.endsIfRefused && failures.every(isProofRefused);
     this.refusedSince = isRefused ? (this.refusedSince ?? now) : undefined;
     return now - (this.refusedSince ?? now) >= REFUSED_MS;
   }

@@ -14,7 +14,6 @@ import type { Line } from "../../terminal/output/print.ts";
 import { bytesOf, harmless, printable } from "../../terminal/output/text.ts";
 import { levelLines, narrowedText, readLevel } from "../keys/browse.ts";
 import { parseLine } from "./parse.ts";
-import { hangUpIfRefused } from "./store.ts";
 import { PromptWatch } from "./watch.ts";
 
 /** A command of the prompt. */
@@ -96,7 +95,6 @@ export class Interpreter {
     try {
       return { ...NOTHING, output: await command.run(words, signal) };
     } catch (error) {
-      hangUpIfRefused(this.client, error);
       return { ...NOTHING, error: error === signal.reason ? interrupted(command) : this.advise(this.explain(error)) };
     }
   }

@@ -6,7 +6,6 @@ import { toCliError } from "../../connect/synod-failures.ts";
 import { EXIT } from "../../terminal/errors.ts";
 import { bytesOf, harmless } from "../../terminal/output/text.ts";
 import { readableLine } from "../keys/watch.ts";
-import { hangUpIfRefused } from "./store.ts";
 
 /** How long a write of the prompt waits for its own change to be shown. */
 const SHOWN_MS_MAX = 5000;
@@ -53,7 +52,6 @@ export class PromptWatch {
     } catch (error) {
       if (!signal.aborted && !client.core.closing.aborted) {
         const { message, exitCode } = toCliError(error);
-        hangUpIfRefused(client, error);
         announce(`The watch has ended: ${harmless(message)}`);
         return exitCode;
       }
