@@ -23,7 +23,7 @@ export class Core {
 
   constructor(caller: Caller) {
     this.caller = caller;
-    this.watches = new Watches(caller, this.closing);
+    this.watches = new Watches(caller, this.closing, (error) => this.warn(error));
     this.ttlLeases = new TtlLeases(caller);
   }
 

@@ -1,15 +1,21 @@
 /** What the client's long-lived loops wait out. A single call fails at once in these states, because its caller can decide. */
-import { TOO_SLOW, UNREACHED } from "../grpc/client.ts";
-import { causeCodesOf, hasServerCode } from "./calls/call-error.ts";
+import { TOO_SLOW } from "../grpc/client.ts";
+import { causeCodesOf, DATA_IN_QUEUE, hasServerCode, isProofRefused, serverCodeOf } from "./calls/call-error.ts";
+import type { Caller } from "./calls/caller.ts";
 import { LOOKING_UP } from "./calls/line.ts";
-import { hasCode, isPassing } from "./checks.ts";
+import { hasCode, isPassing, isRefusedByAll } from "./checks.ts";
 import type { Core } from "./core.ts";
 import { StoreError } from "./error.ts";
-import { insist, NEVER } from "./waiting.ts";
+import { type Bounds, insist, keepAlive, NEVER } from "./waiting.ts";
+
+/** Whether the store takes no writes at all. No lease expires meanwhile. */
+export function isFenced(error: unknown): boolean {
+  return hasServerCode(error, "fenced", "corrupt");
+}
 
 /** Whether the servers work, but refuse until an operator or another client has acted. */
 export function isRefusedForNow(error: unknown): boolean {
-  return hasCode(error, "no-space") || hasServerCode(error, "fenced", "corrupt");
+  return hasCode(error, "no-space") || isFenced(error) || isBlockedByData(error) || (isProofRefused(error) && !isRefusedByAll(error));
 }
 
 /** Whether a request that is safe to repeat may do better later. Proxies reset streams, which reads as `internal`. */
@@ -17,40 +23,92 @@ export function mayPass(error: unknown): boolean {
   return isPassing(error) || hasCode(error, "session-expired", "internal") || isRefusedForNow(error);
 }
 
-/** Whether every address has turned the client away, which at a loop's start points to a wrong address. A slow server has not. */
+/** Whether, at a loop's start, the failure points to a wrong address, certificate or name. A slow server does not. */
 export function isTurnedAway(error: unknown): boolean {
-  const codes = causeCodesOf(error);
-  const isSlow = codes.length === 0 || codes.some((code) => code === TOO_SLOW || code === UNREACHED || code === LOOKING_UP);
-  return error instanceof StoreError && error.code === "connection" && error.outcome === "not-applied" && !isSlow;
+  const isUnconnected = error instanceof StoreError && error.code === "connection" && error.outcome === "not-applied";
+  return (isUnconnected && !isSlowToConnect(error)) || isProofRefused(error) || isBlockedByData(error);
+}
+
+/** Whether DNS, or a machine that has accepted the connection, has not answered in time. */
+function isSlowToConnect(error: unknown): boolean {
+  return hasCode(error, "connection") && causeCodesOf(error).some((code) => code === TOO_SLOW || code === LOOKING_UP);
+}
+
+function isBlockedByData(error: unknown): boolean {
+  return causeCodesOf(error).includes(DATA_IN_QUEUE);
+}
+
+/** For the call that starts a loop in the background. It fails as other calls do, but dials a slow server again while it has time. */
+export function despiteSlowStart<T>(caller: Caller, ask: () => Promise<T>, bounds: Bounds): Promise<T> {
+  return keepAlive(insist(ask, caller.withDeadline(bounds), isSlowToConnect));
 }
 
 /** Decides for one loop which failures it waits out, and tells the user once of each spell of refusals. */
 export class Patience {
-  private readonly core: Core;
+  private readonly core: Pick<Core, "warn">;
   /** Names the loop, as in "the worker of 'mails/'". */
   private readonly subject: string;
-  private hasWarned = false;
+  /** The codes that the user was told of in this spell. */
+  private readonly told = new Set<string>();
+  /** Whether the store has shown that the loop's address and certificate are right. */
+  private hasStarted = false;
 
-  constructor(core: Core, subject: string) {
+  constructor(core: Pick<Core, "warn">, subject: string) {
     this.core = core;
     this.subject = subject;
   }
 
   waitsOut(error: unknown): boolean {
-    if (!this.hasWarned && error instanceof StoreError && isRefusedForNow(error)) {
-      this.hasWarned = true;
-      this.core.warn(new StoreError(`${this.subject} waits: ${error.message}`, error, error.cause));
+    if (isRefusedForNow(error)) {
+      this.tell(error);
     }
     return mayPass(error);
   }
 
-  /** The next refusal begins a new spell. */
+  /** As `waitsOut`, but a loop that has not started yet fails if the user has probably made a mistake. */
+  waitsOutOnceStarted(error: unknown): boolean {
+    if (this.hasStarted) {
+      return this.waitsOut(error);
+    }
+    if (isTurnedAway(error) || hasCode(error, "internal")) {
+      return false;
+    }
+    if (isSlowToConnect(error)) {
+      this.tell(error); // another program may listen there
+    } else {
+      this.hasStarted = true;
+    }
+    return this.waitsOut(error);
+  }
+
+  /** For a loop that has no caller to reject, and so waits out every failure. */
+  endure(error: unknown): void {
+    if (!this.waitsOut(error)) {
+      this.tell(error);
+    }
+  }
+
+  /** The loop has made progress. The next refusal begins a new spell. */
   reset(): void {
-    this.hasWarned = false;
+    this.hasStarted = true;
+    this.told.clear();
   }
 
   /** Repeats `ask` until it succeeds, fails for good, or `signal` aborts. */
   insist<T>(ask: () => Promise<T>, signal: AbortSignal): Promise<T> {
     return insist(ask, { endsAt: NEVER, signal }, (error) => this.waitsOut(error));
+  }
+
+  /** As `insist`, for the first request of a loop. */
+  start<T>(ask: () => Promise<T>, bounds: Bounds): Promise<T> {
+    return insist(ask, bounds, (error) => this.waitsOutOnceStarted(error));
+  }
+
+  private tell(error: unknown): void {
+    const code = error instanceof StoreError ? (serverCodeOf(error) ?? error.code) : "internal";
+    if (!this.told.has(code)) {
+      this.told.add(code);
+      this.core.warn(error instanceof StoreError ? new StoreError(`${this.subject} waits: ${error.message}`, error, error.cause) : error);
+    }
   }
 }

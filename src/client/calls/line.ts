@@ -4,6 +4,7 @@
  */
 import { splitAddress } from "../../base/address.ts";
 import type { Channel } from "../../grpc/channel.ts";
+import { TOO_SLOW, UNREACHED } from "../../grpc/client.ts";
 import { DIAL_AGAIN, type Security } from "../../grpc/tls/client.ts";
 import { StoreError, type StoreErrorCode } from "../error.ts";
 import { runtime } from "../runtime.ts";
@@ -114,8 +115,9 @@ export class Line {
     if (result !== "woken") {
       this.waiting.delete(waiter);
       this.isUnreachable = !this.isConnected;
+      const failure = result ?? (bounds.signal?.aborted === true ? this.cancelled() : this.tooLate(waitMs));
       this.hangUpIfUnwanted();
-      throw result ?? (bounds.signal?.aborted === true ? this.cancelled() : this.tooLate(waitMs));
+      throw failure;
     }
   }
 
@@ -221,7 +223,7 @@ export class Line {
     }
     return this.isConnected
       ? this.failure("timeout", `${this.endpoint} had no room for another request within ${waitMs} ms`)
-      : this.noConnection(`no answer within ${waitMs} ms`);
+      : this.noConnection(`no answer within ${waitMs} ms`, this.channel?.isDialling === true ? UNREACHED : TOO_SLOW);
   }
 
   private failure(code: StoreErrorCode, message: string): StoreError {

@@ -12,6 +12,7 @@ import { ATTEMPT_MS_MIN } from "./servers.ts";
 type Send<O> = (bounds: Bounds) => Promise<O>;
 type Answer = { readonly header: ResponseHeader };
 type Read = (bounds: Bounds & { readonly isBackground?: boolean }) => Promise<Answer>;
+export type Repeat = <T>(ask: () => Promise<T>) => Promise<T>;
 
 export class WatchStarts {
   /** By the number of the watch, in their order. */
@@ -23,9 +24,9 @@ export class WatchStarts {
   /** That of the newest watch. */
   private read: Read | undefined;
 
-  /** The revision of `read`, or of a later read that is answered first. */
-  find(read: Read, signal: AbortSignal | undefined): Promise<number> {
-    const answer = read({ endsAt: NEVER, signal });
+  /** The revision of `read`, or of a later read that is answered first. `repeat` may try `read` several times. */
+  find(read: Read, signal: AbortSignal | undefined, repeat: Repeat = (ask) => ask()): Promise<number> {
+    const answer = repeat(() => read({ endsAt: NEVER, signal }));
     this.read = read;
     const id = ++this.count;
     const start = new Promise<number>((resolve, reject) => {

@@ -2,13 +2,15 @@
 import type { Announcement, HoldOptions, Key } from "../api.ts";
 import { boundsOf, type CallOptions } from "../calls/caller.ts";
 import { Turnstile } from "../calls/turnstile.ts";
-import { hasCode, isPassing } from "../checks.ts";
+import { hasCode } from "../checks.ts";
 import type { Core } from "../core.ts";
 import { StoreError } from "../error.ts";
+import { despiteSlowStart, Patience } from "../outlast.ts";
 import { leaseText, type Scope } from "../scope.ts";
 import { GuardLost, type Writer } from "../store/commit.ts";
 import { put } from "../store/writes.ts";
 import { backOff, keepAlive, linkedTo, NEVER } from "../waiting.ts";
+import { asBuffer } from "../wire/keys.ts";
 import { untilLost } from "./deletion.ts";
 import { grantLease, type HeldLease } from "./lease.ts";
 
@@ -22,7 +24,7 @@ export async function announce<V>(scope: Scope<V>, name: Key, value: V, options:
   const announcer = new Announcer(scope, pair, options.ttlSeconds);
   const withdraw = (): Promise<void> => announcer.withdraw();
   try {
-    void announcer.keep(await announcer.publish(bounds));
+    void announcer.keep(await despiteSlowStart(scope.core.caller, () => announcer.publish(bounds), bounds));
   } catch (error) {
     void withdraw();
     throw error;
@@ -77,16 +79,19 @@ class Announcer {
 
   private async repair(): Promise<Published | undefined> {
     const { signal } = this.stop;
-    for (let failures = 0, hasWarned = false; !signal.aborted; failures++) {
+    const patience = new Patience(this.core, `the announcement of '${asBuffer(this.key)}'`);
+    for (let failures = 0; !signal.aborted; failures++) {
       try {
         return await this.publish({ signal, isBackground: true });
       } catch (error) {
-        if (!hasWarned && !signal.aborted && !isPassing(error)) {
-          hasWarned = true;
-          this.core.warn(error);
+        if (signal.aborted) {
+          break;
         }
         if (error instanceof GuardLost) {
+          this.core.warn(error);
           await this.withdraw();
+        } else {
+          patience.endure(error);
         }
         await backOff(failures, { endsAt: NEVER, signal });
       }

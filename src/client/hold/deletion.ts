@@ -1,6 +1,7 @@
 /** Waits in the background for the end of a key: that of a lock's holder or earlier waiter, or an announced one. */
 import { hasCode } from "../checks.ts";
 import type { Core } from "../core.ts";
+import { mayPass } from "../outlast.ts";
 import { runtime } from "../runtime.ts";
 import { insist, NEVER, waitFor } from "../waiting.ts";
 import { EVENT_TYPE, KV } from "../wire/etcd.ts";
@@ -26,7 +27,7 @@ export async function untilDeleted(
         throw error;
       }
     }
-    const { kvs, header } = await insist(() => caller.read(KV.range, { key, keysOnly: true }, options), { endsAt: NEVER, signal });
+    const { kvs, header } = await insist(() => caller.read(KV.range, { key, keysOnly: true }, options), { endsAt: NEVER, signal }, mayPass);
     if (kvs[0] === undefined || kvs[0].createRevision > revision || kvs[0].modRevision < writtenAt()) {
       return;
     }

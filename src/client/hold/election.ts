@@ -1,20 +1,22 @@
 /** Elections: a lock whose key carries a value. A term must never begin before the loop body of the one before has ended. */
 import type { Entry, HoldOptions, ReadOptions, RequestOptions, Term } from "../api.ts";
+import { boundsOf } from "../calls/caller.ts";
 import { bytes } from "../codecs.ts";
 import { StoreError } from "../error.ts";
+import { Patience } from "../outlast.ts";
 import { Scope } from "../scope.ts";
 import { readRange } from "../store/reads.ts";
 import { putIf } from "../store/writes.ts";
 import { keepAlive, NEVER, waitFor } from "../waiting.ts";
 import { Mirror } from "../watch/mirror.ts";
 import { createdAt } from "../wire/compares.ts";
-import { acquire, claimOf, lockOf, OLDEST, queueOf } from "./queue.ts";
+import { acquire, lockOf, OLDEST, queueOf, waitingClaimOf } from "./queue.ts";
 
 /** See `Store.elect`. */
 export async function* elect<V>(scope: Scope<V>, name: string, value: V, options: HoldOptions): AsyncGenerator<Term<V>, never> {
-  const claim = { ...claimOf(scope, name), value: scope.encode(queueOf(scope, name).key, value) };
-  for (let isFirst = true; ; isFirst = false) {
-    const ticket = await acquire(claim, options, !isFirst);
+  const claim = { ...waitingClaimOf(scope, "election", name), value: scope.encode(queueOf(scope, name).key, value) };
+  for (;;) {
+    const ticket = await acquire(claim, options);
     const { lease, key, fence } = ticket;
     const lock = lockOf(ticket, options.signal);
     const proclaim = async (next: V): Promise<void> => {
@@ -35,22 +37,30 @@ export async function* elect<V>(scope: Scope<V>, name: string, value: V, options
 /** See `Store.leader`. */
 export async function readLeader<V>(scope: Scope<V>, name: string, options: ReadOptions): Promise<V | undefined> {
   const [pair] = (await readRange(scope.core.caller, { ...queueOf(scope, name), ...OLDEST }, options)).kvs;
-  return pair && scope.decode(pair);
+  return pair === undefined || pair.lease === 0n ? undefined : scope.decode(pair);
 }
 
 /** See `Store.leaders`. */
 export async function* followLeaders<V>(scope: Scope<V>, name: string, options: RequestOptions): AsyncGenerator<V | undefined, never> {
+  const bounds = boundsOf(options);
   // As bytes, because a candidate counts even if the codec refuses its value.
-  const mirror = await Mirror.open(new Scope(scope.core, scope.prefix, bytes), queueOf(scope, name), options);
+  const open = () => Mirror.open(new Scope(scope.core, scope.prefix, bytes), queueOf(scope, name), bounds);
+  const mirror = await keepAlive(new Patience(scope.core, `the observer of the election '${name}'`).start(open, bounds));
   try {
     for (;;) {
-      const leader = oldestOf(mirror);
+      const leader = leaderOf(mirror);
       yield leader && scope.decode({ key: leader.keyBytes, value: leader.value, modRevision: leader.revision });
-      await mirror.until(() => oldestOf(mirror) !== leader, { endsAt: NEVER, signal: options.signal });
+      await mirror.until(() => leaderOf(mirror) !== leader, { endsAt: NEVER, signal: options.signal });
     }
   } finally {
     mirror.close();
   }
+}
+
+/** A key without a lease is no candidate. Nobody leads while it is the oldest, because all candidates wait for it. */
+function leaderOf<V>(mirror: Mirror<V>): Entry<V> | undefined {
+  const oldest = oldestOf(mirror);
+  return oldest?.lease === undefined ? undefined : oldest;
 }
 
 function oldestOf<V>({ entries }: Mirror<V>): Entry<V> | undefined {

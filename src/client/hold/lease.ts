@@ -7,9 +7,10 @@ import { boundsOf, type CallOptions } from "../calls/caller.ts";
 import { checkWhole, hasCode } from "../checks.ts";
 import type { Core } from "../core.ts";
 import { StoreError } from "../error.ts";
+import { isFenced, Patience } from "../outlast.ts";
 import { runtime, type Timer } from "../runtime.ts";
 import { leaseText } from "../scope.ts";
-import { backOff, linkedTo, NEVER, waitFor } from "../waiting.ts";
+import { backOff, insist, linkedTo, NEVER, waitFor } from "../waiting.ts";
 import { KV, Lease } from "../wire/etcd.ts";
 
 const DEFAULT_TTL_SECONDS = 15;
@@ -109,7 +110,7 @@ export class HeldLease {
       this.abort("was released");
     }
     this.revoked ??= this.revoke(options)
-      .catch(() => undefined) // the lease ends by itself then
+      .catch((error: unknown) => (isFenced(error) ? this.revokeAfterFence() : undefined)) // otherwise the lease ends by itself
       .finally(() => this.core.leases.delete(this));
     return this.revoked;
   }
@@ -128,6 +129,12 @@ export class HeldLease {
     await caller.writeIdempotent(Lease.revoke, { id: this.id }, options);
   }
 
+  /** A fence stops the lease's clock too, so the next holder would wait for the rest of its time afterwards. */
+  private revokeAfterFence(): void {
+    const options = { endsAt: NEVER, signal: this.core.closing, isBackground: true };
+    insist(() => this.revoke(options), options, isFenced).catch(() => undefined);
+  }
+
   private extend({ sentAt, sentAtWall, ttlMs }: Renewal): void {
     this.trustedUntilWall = sentAtWall + ttlMs * TRUSTED_SHARE;
     this.trustedUntil = Math.max(this.trustedUntil, sentAt + ttlMs * TRUSTED_SHARE);
@@ -144,10 +151,12 @@ export class HeldLease {
   /** Never rejects: the clock decides when failures have gone on for too long. */
   private async keepRenewing(grant: Renewal): Promise<void> {
     const { signal } = this.controller;
+    const patience = new Patience(this.core, `the renewal of the lease ${leaseText(this.id)}`);
     for (let last = grant, failures = 0; !signal.aborted;) {
       await waitFor({ endsAt: last.sentAt + last.ttlMs * RENEW_AFTER_SHARE, signal });
       const renewal = await this.renew(grant.ttlMs).catch((error: unknown) => {
         this.failure = error;
+        patience.waitsOut(error); // only to tell the user
         return undefined;
       });
       this.failure = renewal === undefined ? this.failure : undefined;
@@ -156,6 +165,7 @@ export class HeldLease {
       } else if (renewal !== undefined) {
         this.extend(renewal);
         this.report("lease-renewed");
+        patience.reset();
         [last, failures] = [renewal, 0];
       } else {
         this.report("lease-late");

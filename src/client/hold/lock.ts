@@ -3,18 +3,19 @@ import type { HoldOptions, Lock } from "../api.ts";
 import { boundsOf, type Caller } from "../calls/caller.ts";
 import { messageOf } from "../checks.ts";
 import { StoreError } from "../error.ts";
+import { mayPass } from "../outlast.ts";
 import { runtime } from "../runtime.ts";
 import type { Scope } from "../scope.ts";
 import { insist, keepAlive, waitFor } from "../waiting.ts";
 import { KV } from "../wire/etcd.ts";
-import { acquire, claimOf, join, lockOf } from "./queue.ts";
+import { acquire, claimOf, join, lockOf, waitingClaimOf } from "./queue.ts";
 
 /** Long enough for an election or a restart. Without a bound, finished work could wait for the whole of a long lease. */
 const CONFIRM_MS = 10_000;
 
 /** See `Store.lock`. */
 export async function lock<V>(scope: Scope<V>, name: string, options: HoldOptions): Promise<Lock> {
-  return lockOf(await acquire(claimOf(scope, name), options));
+  return lockOf(await acquire(waitingClaimOf(scope, "lock", name), options));
 }
 
 /** See `Store.tryLock`. */
@@ -31,7 +32,7 @@ export async function tryLock<V>(scope: Scope<V>, name: string, options: HoldOpt
 
 /** See `Store.lock` with work. */
 export async function withLock<V, T>(scope: Scope<V>, name: string, work: (lock: Lock) => Promise<T>, options: HoldOptions): Promise<T> {
-  const ticket = await acquire(claimOf(scope, name), options);
+  const ticket = await acquire(waitingClaimOf(scope, "lock", name), options);
   const { lease } = ticket;
   const held = lockOf(ticket, options.signal);
   let fate = "was lost before the work was done";
@@ -60,7 +61,7 @@ export async function withLock<V, T>(scope: Scope<V>, name: string, work: (lock:
 /** Rejects unless the store still has the holder's key. The news of a revoke may be on its way, or stuck at a silent server. */
 export async function confirm(caller: Caller, { keyBytes: key, fence, signal }: Lock): Promise<void> {
   const bounds = { endsAt: runtime.steadyMs() + CONFIRM_MS, signal };
-  const { kvs } = await keepAlive(insist(() => caller.read(KV.range, { key, keysOnly: true }, { signal }), bounds));
+  const { kvs } = await keepAlive(insist(() => caller.read(KV.range, { key, keysOnly: true }, { signal }), bounds, mayPass));
   if (kvs[0]?.createRevision !== fence) {
     throw new StoreError("its key was deleted", { code: "lost" });
   }

@@ -7,22 +7,24 @@ import { unpooled } from "../../grpc/http2/unpooled.ts";
 import type { HoldOptions, Lock } from "../api.ts";
 import { DATA_IN_QUEUE } from "../calls/call-error.ts";
 import { boundsOf, type CallOptions } from "../calls/caller.ts";
-import { hasCode, invalid, isPassing } from "../checks.ts";
+import { hasCode, invalid } from "../checks.ts";
 import type { Core } from "../core.ts";
 import { StoreError } from "../error.ts";
+import { Patience } from "../outlast.ts";
 import { runtime } from "../runtime.ts";
 import type { Scope } from "../scope.ts";
 import { GuardLost, sendGuarded, type Writer } from "../store/commit.ts";
 import { guardedView } from "../store/views.ts";
-import { backOff, insist, keepAlive, linkedTo, NEVER, timedOut } from "../waiting.ts";
+import { backOff, keepAlive, linkedTo, NEVER, timedOut } from "../waiting.ts";
 import { createdAt } from "../wire/compares.ts";
 import { type KeyValue, KV, type ResponseOp, SORT_ORDER, SORT_TARGET } from "../wire/etcd.ts";
 import { asBuffer, lastingSpan, prefixSpan, type Span } from "../wire/keys.ts";
 import { untilDeleted, untilLost } from "./deletion.ts";
 import { grantLease, type HeldLease } from "./lease.ts";
 
-/** A queue, and the value of our key in it. */
-export type Claim = Writer & { readonly queue: Required<Span>; readonly value?: Uint8Array };
+/** A queue, and the value of our key in it. Only a claim that waits for its turn has `patience`. */
+export type Claim = Writer & { readonly queue: Required<Span>; readonly value?: Uint8Array; readonly patience?: Patience };
+type WaitingClaim = Claim & { readonly patience: Patience };
 /** Our key in a queue. `fence` is the revision that created it. */
 export type Ticket = {
   readonly core: Core;
@@ -48,6 +50,11 @@ export function claimOf<V>(scope: Scope<V>, name: string): Claim {
   return { core: scope.core, guards: scope.guards, queue: queueOf(scope, name) };
 }
 
+/** As `claimOf`, for `acquire`. */
+export function waitingClaimOf<V>(scope: Scope<V>, kind: "lock" | "election", name: string): WaitingClaim {
+  return { ...claimOf(scope, name), patience: new Patience(scope.core, `the ${kind} '${name}'`) };
+}
+
 /** The user's side of a ticket that holds. Its signal also aborts with `signal`, while the lease is kept until the release. */
 export function lockOf({ core, lease, key, fence }: Ticket, signal?: AbortSignal): Lock {
   lease.lockKey = key;
@@ -56,14 +63,14 @@ export function lockOf({ core, lease, key, fence }: Ticket, signal?: AbortSignal
 }
 
 /** Joins the queue without waiting. */
-export async function join({ core, guards, queue, value }: Claim, options: HoldOptions & CallOptions): Promise<Ticket> {
+export async function join({ core, guards, queue, value, patience }: Claim, options: HoldOptions & CallOptions): Promise<Ticket> {
   const lease = await grantLease(core, queue.key, options);
   const key = unpooled([queue.key, Buffer.from(lease.id.toString(16))]);
   const reads = [{ requestRange: { key } }, { requestRange: { ...queue, ...OLDEST } }];
   const request = { compare: [createdAt(key, 0)], success: [{ requestPut: { key, value, lease: lease.id } }, ...reads], failure: reads };
   try {
     const { responses } = await sendGuarded(guards, request, (txn) => core.caller.writeIdempotent(KV.txn, txn, options));
-    const [fence, oldest] = responses.slice(-2).map((response) => waiterIn(response)?.createRevision);
+    const [fence, oldest] = responses.slice(-2).map((response) => waiterIn(response, patience)?.createRevision);
     lease.signal.throwIfAborted();
     if (fence === undefined) {
       throw new StoreError("the server did not return the key of the lock", { code: "internal", outcome: "unknown" });
@@ -80,11 +87,8 @@ export async function join({ core, guards, queue, value }: Claim, options: HoldO
   }
 }
 
-/**
- * Joins the queue and waits until we hold, joining again if the lease is lost meanwhile. It waits for servers too, except at the very
- * start, where a wrong address should show; `hasReachedStore` skips that.
- */
-export async function acquire(claim: Claim, options: HoldOptions, hasReachedStore = false): Promise<Ticket> {
+/** Joins the queue and waits until we hold, joining again if the lease is lost meanwhile. */
+export async function acquire(claim: WaitingClaim, options: HoldOptions): Promise<Ticket> {
   const bounds = boundsOf(options);
   const stop = linkedTo(bounds.signal, claim.core.closing);
   const timer = runtime.timerAt(bounds.endsAt, () => stop.abort(timedOut(`the holder of '${asBuffer(claim.queue.key).subarray(0, -1)}'`)));
@@ -93,11 +97,12 @@ export async function acquire(claim: Claim, options: HoldOptions, hasReachedStor
     for (let round = 0; ; round++) {
       try {
         const ticket = await join(claim, { ttlSeconds: options.ttlSeconds, signal });
-        return ticket.isFirst ? ticket : await keepAlive(waitForTurn(claim, ticket, signal));
+        const held = ticket.isFirst ? ticket : await keepAlive(waitForTurn(claim, ticket, signal));
+        claim.patience.reset();
+        return held;
       } catch (error) {
         signal.throwIfAborted();
-        const isUnreachable = !hasReachedStore && round === 0 && hasCode(error, "connection");
-        if (isUnreachable || error instanceof GuardLost || !(isPassing(error) || hasCode(error, "lost"))) {
+        if (error instanceof GuardLost || !(claim.patience.waitsOutOnceStarted(error) || hasCode(error, "lost"))) {
           throw error;
         }
         await keepAlive(backOff(round, { endsAt: NEVER, signal }));
@@ -110,7 +115,7 @@ export async function acquire(claim: Claim, options: HoldOptions, hasReachedStor
 }
 
 /** Each waiter watches only the key before its own, so a release wakes one waiter. Leaves the queue if it fails. */
-async function waitForTurn({ core, queue }: Claim, ticket: Ticket, given: AbortSignal): Promise<Ticket> {
+async function waitForTurn({ core, queue, patience }: WaitingClaim, ticket: Ticket, given: AbortSignal): Promise<Ticket> {
   const { lease, key, fence } = ticket;
   const stop = linkedTo(given, lease.signal);
   const { signal } = stop;
@@ -118,14 +123,17 @@ async function waitForTurn({ core, queue }: Claim, ticket: Ticket, given: AbortS
   const request = { compare: [createdAt(key, fence)], success: [{ requestRange: before }] };
   try {
     for (;;) {
-      const { succeeded, responses, header } = await insist(() => core.caller.read(KV.txn, request, { signal }), { endsAt: NEVER, signal });
+      const { succeeded, responses, header } = await patience.insist(() => core.caller.read(KV.txn, request, { signal }), signal);
       if (!succeeded) {
         lease.lose("its key was deleted");
       }
       lease.signal.throwIfAborted();
-      const predecessor = waiterIn(responses[0]);
+      const predecessor = waiterIn(responses[0], patience);
       if (predecessor === undefined) {
         return ticket;
+      }
+      if (predecessor.lease !== 0n) {
+        patience.reset();
       }
       await untilDeleted(core, { key: predecessor.key, revision: header.revision }, signal);
     }
@@ -137,12 +145,15 @@ async function waitForTurn({ core, queue }: Claim, ticket: Ticket, given: AbortS
   }
 }
 
-/** The key that a read of the queue found. One without a lease is somebody's data: it never expires, so the wait would never end. */
-function waiterIn(response: ResponseOp | undefined): KeyValue | undefined {
+/** The key that a read of the queue found. One without a lease is somebody's data: it never expires, so the user has to hear of it. */
+function waiterIn(response: ResponseOp | undefined, patience: Patience | undefined): KeyValue | undefined {
   const pair = response?.responseRange?.kvs[0];
   if (pair?.lease === 0n) {
-    const message = `the key '${asBuffer(pair.key)}' would hold this lock for ever; choose a name with no data under NAME/`;
-    throw new StoreError(message, { code: "refused" }, { code: DATA_IN_QUEUE });
+    const message = `the key '${asBuffer(pair.key)}' would hold this lock for ever; delete it, or choose a name with no data under NAME/`;
+    const error = new StoreError(message, { code: "refused" }, { code: DATA_IN_QUEUE });
+    if (patience?.waitsOutOnceStarted(error) !== true) {
+      throw error;
+    }
   }
   return pair;
 }

@@ -11,11 +11,12 @@ import { grantLease } from "../hold/lease.ts";
 import { lock, tryLock, withLock } from "../hold/lock.ts";
 import { WorkQueue } from "../jobs/work-queue.ts";
 import { stoppable } from "../loop.ts";
+import { despiteSlowStart, Patience } from "../outlast.ts";
 import { Scope } from "../scope.ts";
 import { LiveMap } from "../watch/live-map.ts";
 import { Mirror } from "../watch/mirror.ts";
 import { createdAt } from "../wire/compares.ts";
-import { lastingSpan } from "../wire/keys.ts";
+import { asBuffer, lastingSpan } from "../wire/keys.ts";
 import { checkEntry, plannerOf, runPlan } from "./plan.ts";
 import { type Page, pagesOf, readHistory, readPages, readRange } from "./reads.ts";
 import { transact } from "./transact.ts";
@@ -121,10 +122,10 @@ export class View<V> implements Api.Store<V> {
     const scope = this.#scope;
     const { watches, closing } = scope.core;
     const startRevision = (checkWhole("after", after, 0) ?? -1) + 1;
-    const follow = watches.prepare(
-      { ...lastingSpan(scope.keyOrSpan(what)), startRevision, prevKv: previous === true },
-      boundsOf({ signal }),
-    );
+    const request = { ...lastingSpan(scope.keyOrSpan(what)), startRevision, prevKv: previous === true };
+    const bounds = boundsOf({ signal });
+    const patience = new Patience(scope.core, `the watch of '${asBuffer(request.key)}'`);
+    const follow = watches.prepare(request, bounds, (read) => patience.start(read, bounds));
     const isShown = scope.eventFilter();
     return stoppable(
       (stop) => follow({ signal: stop, isResumed: after !== undefined }),
@@ -134,7 +135,9 @@ export class View<V> implements Api.Store<V> {
   }
 
   async live(range = ALL, options: Api.RequestOptions = {}): Promise<Api.Live<V>> {
-    return new LiveMap(await Mirror.open(this.#scope, lastingSpan(this.#scope.span(range)), checked(LIVE, options)));
+    const span = lastingSpan(this.#scope.span(range));
+    const bounds = boundsOf(checked(LIVE, options));
+    return new LiveMap(await despiteSlowStart(this.#caller, () => Mirror.open(this.#scope, span, bounds), bounds));
   }
 
   async transact<T>(body: (tx: Api.Transaction<V>) => Promise<T> | T, options: Api.RequestOptions = {}): Promise<T> {
@@ -190,7 +193,9 @@ export class View<V> implements Api.Store<V> {
   }
 
   async lease(options: Api.HoldOptions = {}): Promise<Api.Held> {
-    return (await grantLease(this.#scope.core, this.#scope.span(ALL).key, checked(HOLD, options))).handle({});
+    const bounds = boundsOf(checked(HOLD, options));
+    const grant = () => grantLease(this.#scope.core, this.#scope.span(ALL).key, { ...options, ...bounds });
+    return (await despiteSlowStart(this.#caller, grant, bounds)).handle({});
   }
 
   get #caller() {

@@ -6,14 +6,15 @@ import type { Change, Entry, RequestOptions } from "../api.ts";
 import { hasServerCode } from "../calls/call-error.ts";
 import { boundsOf, type CallOptions } from "../calls/caller.ts";
 import { isOtherCluster } from "../calls/own-cluster.ts";
-import { checkWhole, hasCode, invalid, isPassing } from "../checks.ts";
+import { checkWhole, hasCode, invalid } from "../checks.ts";
 import { StoreError } from "../error.ts";
+import { Patience } from "../outlast.ts";
 import { runtime } from "../runtime.ts";
 import { changeTo, type Scope } from "../scope.ts";
 import { readPages } from "../store/reads.ts";
 import { type Bounds, backOff, expiryIn, insist, isPast, keepAlive, linkedTo, NEVER, timedOut, waitFor } from "../waiting.ts";
 import { EVENT_TYPE, type Event, type KeyValue, KV, SORT_ORDER, SORT_TARGET, type TxnResponse } from "../wire/etcd.ts";
-import { idOf, type Span } from "../wire/keys.ts";
+import { asBuffer, idOf, type Span } from "../wire/keys.ts";
 import { stampOf } from "./other-cluster.ts";
 
 /** Called after each step of the mirror. A step that only met refused values has no changes. */
@@ -54,7 +55,7 @@ export class Mirror<V> {
   }
 
   /** Reads the range and starts to follow it in the background. The options bound only the first read. */
-  static async open<V>(scope: Scope<V>, span: Required<Span>, options: RequestOptions): Promise<Mirror<V>> {
+  static async open<V>(scope: Scope<V>, span: Required<Span>, options: CallOptions): Promise<Mirror<V>> {
     const snapshot = await readSnapshot(scope, span, boundsOf(options));
     const mirror = new Mirror(scope, span, snapshot);
     if (snapshot.isOld) {
@@ -174,7 +175,7 @@ export class Mirror<V> {
       this.watched = revision;
     };
     const hooks = { onProgress, onGap: () => this.recover(), reached: () => this.revision };
-    let hasWarned = false;
+    const patience = new Patience(core, `the live map of '${asBuffer(this.span.key)}'`);
     for (let failures = 0; !options.signal.aborted; failures++) {
       try {
         while (this.needsReload) {
@@ -186,7 +187,7 @@ export class Mirror<V> {
         for await (const { events } of core.watches.from(request, watch)) {
           this.apply(events);
           failures = 0;
-          hasWarned = false;
+          patience.reset();
         }
       } catch (error) {
         this.needsReload = true;
@@ -195,9 +196,8 @@ export class Mirror<V> {
         if (error === null) {
           continue; // `catchUp` has asked for the reload
         }
-        if (!hasWarned && !options.signal.aborted && !isPassing(error) && !hasCode(error, "compacted")) {
-          hasWarned = true;
-          core.warn(error);
+        if (!options.signal.aborted && !hasCode(error, "compacted")) {
+          patience.endure(error);
         }
         await backOff(failures, { endsAt: NEVER, signal: options.signal });
       }

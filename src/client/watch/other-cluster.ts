@@ -5,6 +5,7 @@
 import { hasServerCode } from "../calls/call-error.ts";
 import type { Caller } from "../calls/caller.ts";
 import { StoreError } from "../error.ts";
+import { mayPass } from "../outlast.ts";
 import { insist, keepAlive, NEVER } from "../waiting.ts";
 import { EVENT_TYPE, type Event, type KeyValue, KV } from "../wire/etcd.ts";
 import { asBuffer } from "../wire/keys.ts";
@@ -50,7 +51,7 @@ export class LastPut {
     }
     const read = () => caller.read(KV.range, { key: seen.key, revision }, options);
     try {
-      const [pair] = (await keepAlive(insist(read, { ...options, endsAt: NEVER }))).kvs;
+      const [pair] = (await keepAlive(insist(read, { ...options, endsAt: NEVER }, mayPass))).kvs;
       return pair === undefined || stampOf(pair) !== seen.stamp;
     } catch (error) {
       if (hasServerCode(error, "compacted", "future-revision")) {

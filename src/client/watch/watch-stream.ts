@@ -1,6 +1,6 @@
 /** One Watch call at one server, which carries all watches of a client. It must never move a watcher past a change that it did not get. */
 import type { Metadata } from "../../grpc/terms/metadata.ts";
-import { codeOfText, fromCallStatus } from "../calls/call-error.ts";
+import { codeOfText, fromCallStatus, isProofRefused } from "../calls/call-error.ts";
 import type { Connection, OpenStream } from "../calls/connection.ts";
 import { isOtherCluster } from "../calls/own-cluster.ts";
 import { NEEDS_LEADER } from "../calls/session.ts";
@@ -80,7 +80,7 @@ export class WatchStream {
       const { version } = await connection.unary(Maintenance.status, Maintenance.status.encode({}), bounds, metadata);
       this.isSound = hasSoundWatches(version);
     } catch (error) {
-      if (!hasCode(error, "permission-denied", "unauthenticated", "unsupported", "internal")) {
+      if (isProofRefused(error) || !hasCode(error, "permission-denied", "unauthenticated", "unsupported", "internal")) {
         throw error;
       }
     }

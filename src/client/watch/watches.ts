@@ -7,8 +7,10 @@ import { EMPTY_METADATA, type Metadata } from "../../grpc/terms/metadata.ts";
 import { hasServerCode } from "../calls/call-error.ts";
 import type { Caller } from "../calls/caller.ts";
 import { withDenial } from "../calls/denial.ts";
+import type { Repeat } from "../calls/watch-starts.ts";
 import { hasCode, isPassing } from "../checks.ts";
 import { StoreError } from "../error.ts";
+import { mayPass, Patience } from "../outlast.ts";
 import { runtime } from "../runtime.ts";
 import { type Bounds, backOff, type Expiry, expiryIn, isPast, keepAlive, linkedTo, NEVER, timedOut, waitFor, within } from "../waiting.ts";
 import { KV, Watch, type WatchCreateRequest, type WatchResponse } from "../wire/etcd.ts";
@@ -65,10 +67,13 @@ export class Watches {
   private graceMs = 0;
   /** That of the newest stream. */
   private token: Metadata = EMPTY_METADATA;
+  private readonly patience: Patience;
 
-  constructor(caller: Caller, closing: AbortSignal) {
+  /** `warn` is told of a refusal that the watches wait out, unless `onOutage` is set. */
+  constructor(caller: Caller, closing: AbortSignal, warn?: (error: unknown) => void) {
     this.caller = caller;
     this.closing = closing;
+    this.patience = new Patience({ warn: (error) => this.onOutage === undefined && warn?.(error) }, "the stream of watches");
   }
 
   /** True from the loss of a stream, or after `silenceMs` without a check that passed, until one passes. */
@@ -81,14 +86,14 @@ export class Watches {
     return this.prepare(request, options)(options);
   }
 
-  /** As `follow` in two steps: "now" is the time of this call, and the server gets its watcher when the result is iterated. */
-  prepare(request: WatchCreateRequest, { signal }: FollowOptions): (options: FollowOptions) => Responses {
+  /** As `follow` in two steps: "now" is the time of this call, and the server gets its watcher when the result is iterated. `repeat` gets the first read. */
+  prepare(request: WatchCreateRequest, { signal }: FollowOptions, repeat?: Repeat): (options: FollowOptions) => Responses {
     // A linearizable read, because the server of the stream may lag behind.
     const count = { key: request.key?.length ? request.key : FIRST_KEY, countOnly: true };
-    const now = this.caller.watchStarts.find((bounds) => this.caller.read(KV.range, count, bounds), signal);
+    const now = this.caller.watchStarts.find((bounds) => this.caller.read(KV.range, count, bounds), signal, repeat);
     const from = this.acrossMoves.bind(this);
     return async function* (options) {
-      const revision = await within(now, { endsAt: NEVER, signal: options.signal }, "the start of a watch");
+      const revision = await keepAlive(within(now, { endsAt: NEVER, signal: options.signal }, "the start of a watch"));
       return yield* from({ ...request, startRevision: request.startRevision || revision + 1 }, { ...options, heardOf: revision });
     };
   }
@@ -172,8 +177,8 @@ export class Watches {
         this.currentUntil = expiryIn(0);
         for (const watcher of this.watchers) {
           watcher.isResumed = true;
-          if (!isPassing(error) && !hasCode(error, "internal")) {
-            this.onRefused(watcher, error); // proxies reset streams, which reads as `internal`
+          if (!this.patience.waitsOut(error)) {
+            this.onRefused(watcher, error);
           }
         }
         await backOff(this.failures++, { endsAt: NEVER, signal: this.closing });
@@ -185,7 +190,7 @@ export class Watches {
   }
 
   private onNoServer(error: unknown): never {
-    if (error instanceof StoreError && isPassing(error) && !this.hasToldOutage && this.watchers.size > 0) {
+    if (error instanceof StoreError && mayPass(error) && !this.hasToldOutage && this.watchers.size > 0) {
       this.hasToldOutage = true;
       this.onOutage?.(error);
     }
@@ -312,6 +317,7 @@ export class Watches {
       this.hasToldOutage = false;
       this.onOutage?.();
     }
+    this.patience.reset();
     this.silentSince.delete(watcher);
     watcher.isResumed = true;
     watcher.wasRefused = false;
@@ -321,8 +327,9 @@ export class Watches {
   private onRefused(watcher: Watcher, error: unknown): void {
     const { login } = this.caller;
     // The new token can expire too, while its stream waits at a frozen server.
-    const mayPass = !watcher.wasRefused || (login?.hasPassword === true && hasServerCode(error, "invalid-auth-token", "auth-revision-old"));
-    if (login !== undefined && mayPass && hasCode(error, "unauthenticated", "permission-denied")) {
+    const isWorthTry =
+      !watcher.wasRefused || (login?.hasPassword === true && hasServerCode(error, "invalid-auth-token", "auth-revision-old"));
+    if (login !== undefined && isWorthTry && hasCode(error, "unauthenticated", "permission-denied")) {
       watcher.wasRefused = true;
       login.token.forget(this.token);
       this.stream?.end(new StoreError("the token of the stream has expired", { code: "unavailable" }, error));

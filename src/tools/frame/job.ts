@@ -45,7 +45,7 @@ async function runOnStore({ run, isPatient, failureStatus }: StoreCommand, job: 
   const flags = { hex: parseSwitch(variable(process.env, "ETCDCTL_HEX") ?? "false", "ETCDCTL_HEX"), ...job.flags };
   const given = await job.program.connection(flags);
   const connection = isPatient && given.isEtcdctl && given.mayWaitForEver ? { ...given, waitForStartMs: NEVER } : given;
-  const caller = new Caller(connection.endpoints, { ...connection, observe: connection.observe ?? noteResumedWatch });
+  const caller = new Caller(connection.endpoints, { ...connection, observe: connection.observe ?? noteEvent });
   await using client = new StoreClient(caller);
   client.core.watches.onOutage = (error) => error && noteInBackground(outageText(error));
   try {
@@ -56,8 +56,10 @@ async function runOnStore({ run, isPatient, failureStatus }: StoreCommand, job: 
   }
 }
 
-function noteResumedWatch(event: ClientEvent): void {
+function noteEvent(event: ClientEvent): void {
   if (event.kind === "watch-resumed") {
     noteInBackground(`A server was lost; continuing at ${event.endpoint} from revision ${event.after + 1}.`);
+  } else if (event.kind === "background-error") {
+    noteInBackground(`Warning: ${event.error.message}`);
   }
 }
