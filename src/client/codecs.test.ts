@@ -358,6 +358,16 @@ test("a schema that moves, compares or coerces long ids gives each one exactly",
     [z.tuple([z.number(), z.string()]), `[${ID},"1234567890123456800"]`, [ID, "1234567890123456800"]],
     [z.tuple([z.number(), z.coerce.bigint().transform((id) => `u${id}`)]), `[${ID},${ID + 1n}]`, [ID, `u${ID + 1n}`]],
     [z.array(z.coerce.bigint()), `[5,${ID}]`, [5n, ID]],
+    [z.number().transform(Math.sign).catch(0), `${ID}`, 1],
+    [v.fallback(v.pipe(v.number(), v.transform(Math.sign)), 0), `${ID}`, 1],
+    [
+      z.coerce
+        .bigint()
+        .transform((id) => id % 100n)
+        .catch(0n),
+      `${ID}`,
+      89n,
+    ],
     [z.number().max(1e18), "1000000000000000000", 1e18],
   ];
   for (const [schema, stored, expected] of rows) {

@@ -2,8 +2,13 @@
  * Takes long integers through a schema. `z.number()` refuses a bigint, so the schema checks a number nearby, a stand-in, and the integer
  * takes its place in the output. If a stand-in does not come out, the schema may have converted it: it runs again with the bigint.
  */
+import { isSame } from "./compare.ts";
 import { unshared } from "./copy.ts";
 import { narrowed, parseNumbers, widened } from "./numbers.ts";
+
+type Outcome<V> = { readonly value: V } | { readonly error: unknown };
+
+const NONSENSE = Symbol();
 
 /** `rounded` has the integers that the schema may have converted, and for which it takes no bigint. */
 export function validateExactly<V>(source: string, validate: (input: unknown) => V): { value: V; rounded: readonly bigint[] } {
@@ -22,24 +27,33 @@ export function validateExactly<V>(source: string, validate: (input: unknown) =>
     missing.delete(integer);
     return typeof part === "number" ? narrowed(integer) : typeof part === "string" ? String(integer) : integer;
   };
-  const run = (bigints: ReadonlySet<unknown>): V => {
-    const input = unshared(stored, (part) => (bigints.has(part) ? part : (standIns.get(part as bigint) ?? part)));
-    return unshared(validate(input), restore);
-  };
-  let first: { value: V } | { error: unknown };
-  try {
-    first = { value: run(new Set()) };
-  } catch (error) {
-    first = { error };
-  }
-  try {
-    return { value: "value" in first && missing.size === 0 ? first.value : run(missing), rounded: [] };
-  } catch {
-    if ("error" in first) {
-      throw first.error;
+  /** `hand` gives what the schema gets for an integer that is still missing. */
+  const run = (hand: (integer: bigint) => unknown): Outcome<V> => {
+    const convert = (part: unknown): unknown =>
+      typeof part !== "bigint" ? part : missing.has(part) ? hand(part) : (standIns.get(part) ?? part);
+    try {
+      return { value: unshared(validate(unshared(stored, convert)), restore) };
+    } catch (error) {
+      return { error };
     }
-    return { value: first.value, rounded: [...missing] };
+  };
+  const withNumbers = run((integer) => standIns.get(integer));
+  const withBigints = missing.size === 0 ? withNumbers : run((integer) => integer);
+  if ("error" in withNumbers) {
+    if ("error" in withBigints) {
+      throw withNumbers.error;
+    }
+    return { value: withBigints.value, rounded: [] };
   }
+  // A schema with `.catch(0)` refuses a bigint without an error: it gives what it gives for nonsense.
+  const isTaken =
+    "value" in withBigints &&
+    (isSame(withBigints, withNumbers) ||
+      !isSame(
+        withBigints,
+        run(() => NONSENSE),
+      ));
+  return isTaken ? { value: withBigints.value, rounded: [] } : { value: withNumbers.value, rounded: [...missing] };
 }
 
 /** Ids that follow each other round to the same number. Stand-ins keep their order, and look like nothing else that is stored. */
