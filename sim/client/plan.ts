@@ -57,6 +57,10 @@ export type Plan = {
   readonly flood: "burst" | "slow reader" | undefined;
   /** The clients also run a work queue and what that is built on, and fewer of the other programs. */
   readonly hasJobs: boolean;
+  /** That of all workers of the shared queue. */
+  readonly limit: number | undefined;
+  /** Some jobs end the claims of each worker that runs them. */
+  readonly hasDeadlyJobs: boolean;
   readonly clients: readonly ClientPlan[];
   readonly troubles: readonly Trouble[];
 };
@@ -80,10 +84,12 @@ export function drawPlan(prng: Prng, seed: number): Plan {
     hasJobs,
     clients: range(hasJobs ? 3 : pick(prng, [2, 3])).map((id) => ({
       ...drawClient(prng, id, order, troubles),
-      isKilled: hasJobs && id === 2 && nextChance(prng, 0.7),
+      isKilled: hasJobs && id === 2 && nextChance(prng, 0.5),
     })),
     troubles,
     flood,
+    limit: pick(prng, [undefined, undefined, undefined, 2, 4]),
+    hasDeadlyJobs: nextChance(prng, 0.3),
   };
 }
 

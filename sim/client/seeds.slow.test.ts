@@ -15,7 +15,15 @@ import { runClientSeed } from "./run.ts";
 const RARE = [110_301, 111_503, 110_346, 993_785_770];
 const SEEDS = [...range(70).map((at) => at + 1), ...RARE];
 const HANDLES = ["Client", "Store", "Pages", "Live", "Transaction", "Planner", "Held", "Lock", "Term", "Announcement", "Queue", "Job"];
-const OF_JOBS = ["client killed", "job given out again"];
+const OF_JOBS = [
+  "client killed",
+  "job given out again",
+  "job blamed for a lost claim",
+  "job handed back",
+  "try timed out",
+  "limit reached",
+  "id met again",
+];
 const covered = new Tally();
 
 for (const seed of SEEDS) {

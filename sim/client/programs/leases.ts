@@ -6,12 +6,12 @@ import { call } from "./call.ts";
 import { demandFreed, holdOptions, keep } from "./holding.ts";
 import { write } from "./write.ts";
 
-const TTL_MS = 3000;
+export const TTL_MS = 3000;
 /** A tenth, rounded up to a second, and what the server adds: 500 ms, 2.5 %, and its check once a second. */
-const LATE_MS = 1000 + 500 + 100 + 1000;
+export const LATE_MS = 1000 + 500 + 100 + 1000;
 
 /** A lease can be gone before its key is put: by a revoke, or because the call was slow. */
-function mayBeLost(actor: Actor): (code: string) => boolean {
+export function mayBeLost(actor: Actor): (code: string) => boolean {
   const { weather, stage, now: from } = actor;
   return (code) => code === "lost" && (!weather.isCalm(from) || stage.revoked.size > 0);
 }

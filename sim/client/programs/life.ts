@@ -8,11 +8,12 @@ import { announce, commitWithTtl, lease, putWithTtl } from "./leases.ts";
 import { elect, judgeRenewal, leaders, lock, lockAndWork } from "./locks.ts";
 import { workAlone } from "./lone-worker.ts";
 import { live } from "./maps.ts";
-import { countJobs, produce, tendFailed } from "./producers.ts";
+import { produce } from "./producers.ts";
 import { takeFirst } from "./ranges.ts";
 import { earlier, get, list, listAfter, status } from "./readers.ts";
+import { countJobs, discardAny, moveAll, tendFailed } from "./tending.ts";
 import { judgeResumption, watch, watchNumbers } from "./watchers.ts";
-import { workAWhile, workSteadily } from "./workers.ts";
+import { demandHandedBack, workAWhile, workSteadily } from "./workers.ts";
 import { overtake, put, putBadValue, putIf, remove, transact, update } from "./writers.ts";
 
 /** A program draws each of its rounds from one list. */
@@ -37,7 +38,7 @@ const PROGRAMS: readonly Program[] = [
 const JOB_PROGRAMS: readonly Program[] = [
   [produce],
   [workAWhile],
-  [tendFailed, tendFailed, countJobs],
+  [tendFailed, tendFailed, countJobs, discardAny, discardAny, moveAll],
   [workAlone, writeGuarded],
   [takeFirst, takeFirst, listAfter, commitWithTtl],
 ];
@@ -124,12 +125,16 @@ export async function idle(actor: Actor): Promise<void> {
 
 export async function close(actor: Actor): Promise<void> {
   const { weather, now: from } = actor;
+  const floor = actor.history.revision;
   actor.say("closes");
   actor.isClosed = true;
   await actor.db.close();
   actor.demand("close takes a second at most", actor.now - from <= CLOSE_MS || !weather.hasRun(from), `it takes ${actor.now - from} ms`);
   if (weather.isCalm(from - weather.timeoutMs) && !actor.stage.plan.rewinds) {
     actor.demand("a release frees at once", actor.history.entry(`idle/${actor.plan.id}`) === undefined, "close leaves a key");
+  }
+  if (weather.isCalm(from)) {
+    demandHandedBack(actor, floor);
   }
   await actor.sleep(actor.running > 1 ? WIND_UP_MS : PROMPT_MS);
   const open = actor.stage.network.wires.filter(({ client, near }) => client === actor.plan.id && !near.isClosed).length;

@@ -1,13 +1,23 @@
-/** Programs that add jobs to the shared queue, and look after those that have failed. Each function makes one round. */
+/** Programs that add jobs to the shared queue. Each function makes one round. */
 import type { Queue } from "../../../src/client/index.ts";
 import { runtime } from "../../../src/client/runtime.ts";
 import { range } from "../../scenario/random.ts";
 import type { Actor } from "../actor.ts";
-import { QUEUE, STATES, VALUES } from "../world/jobs.ts";
-import { call } from "./call.ts";
+import type { Version } from "../world/history.ts";
+import { IDS, QUEUE, VALUES } from "../world/jobs.ts";
+import { LATE_MS, mayBeLost, TTL_MS } from "./leases.ts";
 import { write } from "./write.ts";
 
-const SHOWS = "count and failed show the queue";
+type GivenId = { readonly id: string; readonly rememberSeconds?: number };
+
+/** Few, so that producers meet. */
+const GIVEN_IDS: readonly GivenId[] = [
+  { id: "a", rememberSeconds: TTL_MS / 1000 },
+  { id: "b", rememberSeconds: TTL_MS / 1000 },
+  { id: "c" },
+];
+/** The default of `rememberSeconds`. */
+const DAY_SECONDS = 24 * 3600;
 
 export function queueOf(actor: Actor, name = QUEUE): Queue<string> {
   return actor.use("Queue", actor.store.queue(name));
@@ -19,72 +29,51 @@ export async function produce(actor: Actor): Promise<void> {
 }
 
 async function add(actor: Actor): Promise<void> {
+  const { history, stage, store, now: from } = actor;
   const [queue, options, delayMs] = [queueOf(actor), actor.bounds(), actor.pick([undefined, undefined, undefined, 50, 1500])];
-  const isAlone = actor.chance(0.7);
-  await write(actor, { name: "add", key: VALUES, options, ...(!isAlone && { takes: "many" }) }, async (mint) => {
-    const value = mint();
+  const given = actor.chance(0.3) ? actor.pick(GIVEN_IDS) : undefined;
+  const isAlone = actor.chance(given === undefined ? 0.7 : 0.5);
+  const what = { name: `add ${given?.id ?? "without an id"}`, key: VALUES, options, ...(given && { explains: mayBeLost(actor) }) };
+  await write(actor, { ...what, ...(!isAlone && { takes: "many" }) }, async (mint) => {
+    const value = mint((version) => given && judgeOnce(actor, given, version));
     if (delayMs !== undefined) {
-      actor.stage.jobs.dueAtMs.set(value, runtime.wallMs() + delayMs);
+      stage.jobs.dueAtMs.set(value, runtime.wallMs() + delayMs);
+    }
+    if (given !== undefined) {
+      stage.jobs.givenIds.set(value, { id: given.id, from });
     }
     const id = await (isAlone
-      ? queue.add(value, { ...options, delayMs })
-      : actor.store.transact((tx) => actor.use("Transaction", tx).add(queue, value, { delayMs }), options));
-    return actor.history.of(VALUES + id)[0]?.revision ?? 0;
+      ? queue.add(value, { ...options, ...given, delayMs })
+      : store.transact((tx) => actor.use("Transaction", tx).add(queue, value, { ...given, delayMs }), options));
+    const [added] = history.of(VALUES + id);
+    if (given !== undefined && added?.entry?.value !== value) {
+      judgeRepeat(actor, given, added, from);
+      return undefined;
+    }
+    return added?.revision ?? 0;
   });
 }
 
-export async function countJobs(actor: Actor): Promise<void> {
+/** A job was added with that id. The one before must have been forgotten. */
+function judgeOnce(actor: Actor, { id, rememberSeconds = DAY_SECONDS }: GivenId, { key, revision, at }: Version): void {
   const { history, stage } = actor;
-  const options = actor.bounds();
-  const result = await call(actor, { name: "count jobs", options }, () => queueOf(actor).count(options));
-  if (result.ok) {
-    const fits = (revision: number): boolean => STATES.every((state) => stage.jobs.places(state, revision).length === result.value[state]);
-    actor.demand(SHOWS, history.some(result.floor, fits), `count gives ${JSON.stringify(result.value)}`);
+  const givenOf = ({ entry, isRestored }: Version) => (isRestored ? undefined : stage.jobs.givenIds.get(entry?.value ?? ""));
+  const earlier = history.under(VALUES).findLast((version) => version.revision < revision && givenOf(version)?.id === id);
+  if (earlier !== undefined) {
+    const isRevoked = history.of(IDS + id).some(({ entry }) => stage.revoked.has(entry?.lease ?? "")); // a late deletion hits a later key
+    const isUndone = earlier.revision < history.restored && history.restored < revision;
+    const isOver = at >= (givenOf(earlier)?.from ?? 0) + rememberSeconds * 1000;
+    actor.demand("an id adds its job only once", isOver || isRevoked || isUndone, `${id} adds ${earlier.key}, and then ${key}`);
   }
 }
 
-/** Lists failed jobs, and retries or discards the first. Other clients do the same. */
-export async function tendFailed(actor: Actor): Promise<void> {
-  const { history, stage } = actor;
-  const [options, limit] = [actor.bounds(), actor.pick([undefined, 2])];
-  const after = actor.chance(0.3) ? stage.jobs.places("failed")[0]?.id : undefined;
-  const floor = history.revision;
-  const explains = (code: string): boolean => code === "compacted" && history.compacted >= floor;
-  const result = await call(actor, { name: "failed", options, takes: "pages", explains }, () =>
-    queueOf(actor)
-      .failed({ ...options, limit, after })
-      .toArray(),
-  );
-  if (!result.ok) {
-    return;
-  }
-  const answer = String(result.value.map(({ id, value, tries, error }) => `${id} ${value} ${tries} ${error}`));
-  const fits = (revision: number): boolean => {
-    const places = stage.jobs.places("failed", revision).filter(({ id }) => id > (after ?? ""));
-    return (
-      String(places.slice(0, limit).map(({ id, value }) => `${id} ${history.entry(VALUES + id, revision)?.value} ${value}`)) === answer
-    );
-  };
-  actor.demand(SHOWS, history.some(floor, fits), `failed gives ${answer}`);
-  const [first] = result.value;
-  if (first !== undefined) {
-    await Promise.all(range(actor.pick([0, 1, 1, 2])).map(() => takeOut(actor, first.id)));
-  }
-}
-
-async function takeOut(actor: Actor, id: string): Promise<void> {
-  const { history, stage } = actor;
-  const [name, options, key] = [actor.pick(["retry", "discard"]), actor.bounds(), `${QUEUE}/failed/${id}`];
-  if (name === "discard") {
-    stage.jobs.discarded.add(id);
-  }
-  const result = await call(actor, { name: `${name} ${id}`, options, isWrite: true }, () => queueOf(actor)[name](id, options));
-  if (result.ok) {
-    const isTakenOut = history.of(key).some(({ revision, entry }) => {
-      const isKept = history.entry(VALUES + id, revision) !== undefined;
-      return revision > result.floor && entry === undefined && isKept === (name === "retry");
-    });
-    const wasAbsent = history.some(result.floor, (revision) => history.entry(key, revision) === undefined);
-    actor.demand("an acknowledged write is applied", result.value ? isTakenOut : wasAbsent, `${name} ${id} says ${result.value}`);
+/** A call at the time `from` has added nothing, and given the id of the job `first`. */
+function judgeRepeat(actor: Actor, { id, rememberSeconds }: GivenId, first: Version | undefined, from: number): void {
+  const { stage, weather } = actor;
+  const isFirst = stage.jobs.givenIds.get(first?.entry?.value ?? "")?.id === id;
+  stage.cluster.tally.add("id met again");
+  actor.demand("add gives the id of the first job", isFirst, `for ${id} it gives ${first?.key}`);
+  if (first !== undefined && rememberSeconds !== undefined && weather.isCalm(first.at)) {
+    actor.demand("an id is forgotten after rememberSeconds", from <= first.at + TTL_MS + LATE_MS, `${id} still stands for ${first.key}`);
   }
 }

@@ -2,9 +2,9 @@
 import type { Job } from "../../../src/client/index.ts";
 import type { Actor } from "../actor.ts";
 import { AFTERMATH_MS } from "../weather.ts";
-import { QUEUE, TRIES, VALUES } from "../world/jobs.ts";
+import { IDS, leaseOf, QUEUE, TRIES, VALUES, WORKERS, type Worker } from "../world/jobs.ts";
 import { call, codeOf, describe } from "./call.ts";
-import { handle, STOPS } from "./handler.ts";
+import { handle, STOPS, seatedTries } from "./handler.ts";
 import { queueOf } from "./producers.ts";
 
 const PAUSE_MS = 500;
@@ -38,31 +38,58 @@ export async function drainQueue(actor: Actor): Promise<void> {
   actor.shift.abort("the queue is empty");
   const isClean = (): boolean => {
     const kept = new Set(jobs.places("failed").flatMap(({ key, id }) => [key, VALUES + id]));
-    return history.entries(`${QUEUE}/`).every(({ key }) => kept.has(key));
+    return history.entries(`${QUEUE}/`).every(({ key }) => kept.has(key) || key.startsWith(IDS));
   };
   await actor.eventually("only failed jobs leave keys", isClean, "other keys stay");
 }
 
+/** Follows a `close` that began at the revision `floor`, while nothing was wrong. */
+export function demandHandedBack(actor: Actor, floor: number): void {
+  const { history, stage } = actor;
+  for (const [lease, { client }] of stage.jobs.workers) {
+    if (client === actor.plan.id && history.entry(WORKERS + lease, floor) !== undefined && !stage.revoked.has(lease)) {
+      const last = history.of(WORKERS + lease).find(({ revision, entry }) => revision > floor && entry === undefined)?.revision;
+      const left = stage.jobs.places("running", last).filter((claim) => leaseOf(claim) === lease);
+      actor.demand("close hands the jobs back", left.length === 0, `it leaves ${left.map(({ key }) => key)}`);
+    }
+  }
+}
+
 async function work(actor: Actor, signal: AbortSignal): Promise<void> {
-  const { stage, weather, now: from } = actor;
-  const [concurrency, retryMs] = [actor.pick([undefined, 2, 5]), actor.pick([undefined, 0, 200])];
-  const options = { concurrency, retryMs, tries: TRIES, ttlSeconds: actor.pick([undefined, undefined, 2, 3, 5]), signal };
-  let [begun, running] = [0, 0];
+  const { history, stage, weather, now: from } = actor;
+  const options = {
+    concurrency: actor.pick([undefined, 2, 5]),
+    limit: stage.plan.limit,
+    tries: TRIES,
+    retryMs: actor.pick([undefined, 0, 200]),
+    timeoutMs: actor.pick([undefined, undefined, 350, 2050]),
+    ttlSeconds: actor.pick([undefined, undefined, 2, 3, 5]),
+    signal,
+  };
+  const isStopping = (): boolean => signal.aborted || actor.isClosed;
+  const worker: Worker = {
+    client: actor.plan.id,
+    from,
+    floor: history.revision,
+    concurrency: options.concurrency ?? 1,
+    timeoutMs: options.timeoutMs ?? Number.POSITIVE_INFINITY,
+    isStopping,
+    mayHaveGivenUp: () => stage.plan.tokens !== undefined && !weather.isCalm(from),
+  };
+  let hasBegun = false;
   const handler = async (job: Job<string>): Promise<void> => {
-    begun++;
-    running++;
-    actor.demand("a worker keeps to its concurrency", running <= (concurrency ?? 1), `it runs ${running} jobs`);
-    const error = await handle(actor, actor.use("Job", job), from).catch((thrown: unknown) => stage.cluster.monitor.fail(thrown));
-    running--;
+    hasBegun = true;
+    const error = await handle(actor, actor.use("Job", job), worker).catch((thrown: unknown) => stage.cluster.monitor.fail(thrown));
     if (error !== undefined) {
       throw error;
     }
   };
-  const result = await call(actor, { name: "work", options, takes: "work" }, () => queueOf(actor).work(handler, options));
+  const result = await call(actor, { name: "work", options: { signal }, takes: "work" }, () => queueOf(actor).work(handler, options));
+  const running = seatedTries(actor, worker).length;
   actor.demand(STOPS, running === 0 || actor.isClosed, `work ends before ${running} handlers`);
   const error = result.ok ? undefined : result.error;
   const code = codeOf(error);
   const isRefused = code === "permission-denied" || (code === "unauthenticated" && !weather.isCalm(from)); // `call` judges these
-  const isExpected = (signal.aborted && error === signal.reason) || isRefused || (code === "connection" && begun === 0);
+  const isExpected = (signal.aborted && error === signal.reason) || isRefused || (code === "connection" && !hasBegun);
   actor.demand("a worker outlasts failures", result.ok ? actor.isClosed : isExpected, `work ends with ${describe(error)}`);
 }
