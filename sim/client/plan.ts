@@ -68,6 +68,9 @@ export type Plan = {
 /** A burst takes longer on it than the default timeout. */
 const SLOW_LINK: Trouble = { kind: "slow", at: TROUBLES_FROM_MS, forMs: 10_000, client: 0, direction: "up", byMs: 1300 };
 
+/** Only a client that is closed while nothing is wrong must hand its jobs back. */
+const CALM_CLOSE = { startsAt: undefined, closesAt: TROUBLES_FROM_MS - 500, isKilled: false };
+
 export function drawPlan(prng: Prng, seed: number): Plan {
   const hasJobs = seed % 3 === 2; // not drawn, so that any three seeds in a row have one
   const order = shuffled(prng, range(SERVERS));
@@ -84,7 +87,8 @@ export function drawPlan(prng: Prng, seed: number): Plan {
     hasJobs,
     clients: range(hasJobs ? 3 : pick(prng, [2, 3])).map((id) => ({
       ...drawClient(prng, id, order, troubles),
-      isKilled: hasJobs && id === 2 && nextChance(prng, 0.5),
+      isKilled: hasJobs && id === 2 && nextChance(prng, 0.7),
+      ...(hasJobs && id === 2 && nextChance(prng, 0.25) && CALM_CLOSE),
     })),
     troubles,
     flood,
