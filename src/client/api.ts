@@ -515,7 +515,7 @@ export interface FailedJob<V> {
   readonly tries: number;
   /** The first 1,000 characters of the last error's message and those of its causes. */
   readonly error: string;
-  /** By its worker's clock. `undefined` if a worker before 0.10.0 has failed it. */
+  /** By its worker's clock. `undefined` if the store was full, or the worker older than 0.10.0. */
   readonly failedAt: Date | undefined;
 }
 export interface JobCounts {

@@ -6,7 +6,7 @@
  *     running/WORKER/ID        is claimed
  *     failed/ID                waits for an operator
  *
- * A place holds `TRIES[,LOST[,FAILED_AT ERROR]]`. An id begins with the time when the job was first due, so places sort in the order of
+ * A place holds `TRIES[,LOST[,FAILED_AT]][ ERROR]`. An id begins with the time when the job was first due, so places sort in the order of
  * their turn. `workers/WORKER` belongs to the lease of a worker, which is its name. `ids/ID` remembers an id that was given to `add`.
  */
 import type { Scope } from "../scope.ts";
@@ -62,9 +62,9 @@ export function nameOf({ state, id, dueAtUs, worker }: Place): string {
 }
 
 export function pairOf(scope: Scope<unknown>, place: Place): Pick<KeyValue, "key" | "value"> {
-  const { state, tries, lost, failedAtMs, error } = place;
-  const counts = lost === 0 ? `${tries}` : `${tries},${lost}`;
-  return { key: scope.key(nameOf(place)), value: Buffer.from(state === "failed" ? `${tries},${lost},${failedAtMs} ${error}` : counts) };
+  const { tries, lost, failedAtMs, error } = place;
+  const numbers = failedAtMs !== undefined ? `${tries},${lost},${failedAtMs}` : lost > 0 ? `${tries},${lost}` : `${tries}`;
+  return { key: scope.key(nameOf(place)), value: Buffer.from(error === undefined ? numbers : `${numbers} ${error}`) };
 }
 
 /** Undefined for a stray key: somebody's data, which must be neither moved nor counted. */

@@ -59,13 +59,15 @@ export class Ledger<V> {
     return deletions.length > 0 ? deletions : moves.map(briefly);
   }
 
-  /** The store has judged the move, or will never take it. */
-  onSent({ kind, from, to }: Move, isMade: boolean): void {
-    this.unsent.delete(from.id);
-    this.held.delete(from.id);
-    if (isMade && kind === "blame") {
-      const what = `failed in try ${to?.tries} of ${this.retries.tries}: ${WORKER_LOST}, while the job ran alone in it`;
-      this.scope.core.warn(new StoreError(`the job '${this.keyOf(from)}' ${what}`, { code: "job-failed" }));
+  /** The store has judged these moves, or will never take them. */
+  onSent(moves: readonly Move[], isMade: readonly boolean[]): void {
+    for (const [at, { kind, from }] of moves.entries()) {
+      this.unsent.delete(from.id);
+      this.held.delete(from.id);
+      if (kind === "blame" && isMade[at] === true) {
+        const what = `failed in try ${from.tries} of ${this.retries.tries}: ${WORKER_LOST}, while the job ran alone in it`;
+        this.scope.core.warn(new StoreError(`the job '${this.keyOf(from)}' ${what}`, { code: "job-failed" }));
+      }
     }
   }
 

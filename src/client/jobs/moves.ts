@@ -50,8 +50,8 @@ const LOST_SHARED_MAX = 2;
 /** Pauses between tries stop doubling here. */
 const RETRY_MS_MAX = 3600 * 1000;
 const ERROR_LENGTH_MAX = 1000;
-/** A full store admits a move that grows by at most 64 bytes. */
-const BRIEF_ERROR_BYTES = 40;
+/** The key of a failed job is so much shorter than that of a running one that this still adds nothing to a store. */
+const BRIEF_ERROR_BYTES = 14;
 export const WORKER_LOST = "its worker died or lost its claim";
 
 export function runsAlone({ lost }: Place): boolean {
@@ -98,10 +98,10 @@ export function discard(job: StoredPlace): Move {
   return move("discard", job);
 }
 
-/** The same move with only the start of its error, for a full store. */
+/** The same move for a full store: without the time, and with only the start of its error. */
 export function briefly({ kind, from, to }: Move): Move {
   const error = to?.error && Buffer.from(to.error).toString("utf8", 0, BRIEF_ERROR_BYTES);
-  return { kind, from, to: to && { ...to, error } };
+  return { kind, from, to: to && { ...to, error, failedAtMs: undefined } };
 }
 
 /** A move as one operation of a transaction. Its response says whether it was made. */

@@ -66,13 +66,18 @@ export class Shift<V> {
     const { lease, scope } = registration;
     await this.startFollowing().catch((error: unknown) => this.onError(error));
     for (let failures = 0; !lease.signal.aborted && (!taking.aborted || ledger.holdsClaims);) {
+      const ends = ledger.next(this.isStoreFull);
       try {
-        await this.step();
+        await this.step(ends);
         failures = 0;
       } catch (error) {
-        this.isStoreFull ||= hasCode(error, "no-space");
+        if (!this.isStoreFull && hasCode(error, "no-space")) {
+          this.isStoreFull = true; // smaller steps may still fit
+          continue;
+        }
         if (lease.signal.aborted || !this.employer.task.waitsOut(error)) {
           this.onError(error);
+          ledger.onSent(lease.signal.aborted ? [] : ends, []); // the other workers will find these jobs
         }
         await backOff(failures++, { endsAt: NEVER, signal: ledger.holdsClaims ? lease.signal : taking });
       }
@@ -114,9 +119,8 @@ export class Shift<V> {
   }
 
   /** Sends one request, or waits until there may be one to send. */
-  private async step(): Promise<void> {
+  private async step(ends: readonly Move[]): Promise<void> {
     const { registration, taking } = this;
-    const ends = this.ledger.next(this.isStoreFull);
     const needsCensus = !taking.aborted && (registration.isInDoubt || runtime.steadyMs() >= this.censusAt);
     if (needsCensus && ends.length === 0) {
       return await this.takeCensus({ signal: taking });
@@ -163,19 +167,14 @@ export class Shift<V> {
     const { registration, ledger } = this;
     const sent = registration.send([...ends, ...claims], { signal: registration.lease.signal }, condition);
     const values = this.readValues(claims);
-    const verdict = await sent.catch((error: unknown) => {
-      if (!registration.lease.signal.aborted && !hasCode(error, "lost") && !this.employer.task.waitsOut(error)) {
-        ends.forEach((move) => void ledger.onSent(move, false)); // the other workers will find these jobs
-      }
-      throw error;
-    });
+    const verdict = await sent;
     if (verdict === undefined || verdict.isMade.slice(ends.length).includes(true)) {
       this.limit?.onOutdated();
     }
     if (verdict === undefined) {
       return;
     }
-    ends.forEach((move, at) => void ledger.onSent(move, verdict.isMade[at] === true));
+    ledger.onSent(ends, verdict.isMade);
     const runs = claims.map(({ from, to = from }, at) => {
       const isWon = verdict.isMade[ends.length + at] === true;
       this.picker.onJudged(from, isWon);
@@ -231,8 +230,7 @@ export class Shift<V> {
     }
     ledger.handBackAll();
     for (let moves = ledger.next(); moves.length > 0; moves = ledger.next()) {
-      const verdict = await registration.send(moves, options);
-      moves.forEach((move, at) => void ledger.onSent(move, verdict?.isMade[at] === true));
+      ledger.onSent(moves, (await registration.send(moves, options))?.isMade ?? []);
     }
   }
 

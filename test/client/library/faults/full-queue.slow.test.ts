@@ -50,20 +50,20 @@ test("a worker that starts in a full store drains it, though producers take all 
   }));
 
 test("in a full store, jobs fail with the start of their errors, and can be retried and discarded", () =>
-  withServers("Synod", TINY, async (servers) => {
+  withServers("Synod", { settings: { quota_bytes: 2 ** 19 } }, async (servers) => {
     const events: ClientEvent[] = [];
     await using db = patient(servers.endpoints, { observe: (event) => events.push(event) });
     const queue = db.queue("q");
-    await atOnce(200, (at) => queue.add(`${at}`));
+    await atOnce(1500, (at) => queue.add(`${at}`));
     await fillUp(db);
     const error = new Error("ü long story ".repeat(100));
     for (const tend of [() => queue.retryAll(), () => queue.discardAll("failed")]) {
       {
         await using _ = worker(queue, () => Promise.reject(error), { concurrency: 30, tries: 1 });
-        await settles(queue, 200);
+        await settles(queue, 1500);
       }
-      match((await queue.failed({ limit: 1 }).toArray())[0]?.error ?? "", /^ü long story ü long/);
-      equal(await tend(), 200);
+      match((await queue.failed({ limit: 1 }).toArray())[0]?.error ?? "", /^ü long story/);
+      equal(await tend(), 1500);
     }
     ok(reports(events, "job-failed").every((message) => message.endsWith(error.message)));
     deepEqual([reports(events, "no-space"), await db.count({ prefix: "q/" })], [[], 0]);
@@ -86,14 +86,15 @@ testOnBoth("a worker outlasts a store that other data has filled", SMALL, async 
   await settles(db.queue("q"));
 });
 
-testOnBoth("a worker that waits for room can be stopped", {}, async (servers) => {
-  let refusals = 0;
-  const observe = (event: ClientEvent) => (refusals += event.kind === "request" && event.error?.code === "no-space" ? 1 : 0);
-  await using db = patient(servers.endpoints, { observe });
-  await atOnce(2, () => db.queue("q").add(""));
-  const { header } = await servers.ask<Status>(0, "maintenance/status");
-  const raiseAlarm = () => servers.ask(0, "maintenance/alarm", { action: "ACTIVATE", alarm: "NOSPACE", memberID: header.member_id });
-  const one = worker(db.queue("q"), raiseAlarm);
-  await eventually("refusals", () => refusals > 2);
-  await within("the worker to end", one[Symbol.asyncDispose]());
-});
+test("a worker that waits for room can be stopped", () =>
+  withServers("Synod", {}, async (servers) => {
+    let refusals = 0;
+    const observe = (event: ClientEvent) => (refusals += event.kind === "request" && event.error?.code === "no-space" ? 1 : 0);
+    await using db = patient(servers.endpoints, { observe });
+    await db.queue("q").add("");
+    const { header } = await servers.ask<Status>(0, "maintenance/status");
+    const raiseAlarm = () => servers.ask(0, "maintenance/alarm", { action: "ACTIVATE", alarm: "NOSPACE", memberID: header.member_id });
+    const one = worker(db.queue("q"), (job) => raiseAlarm().then(() => job.postpone(1)));
+    await eventually("refusals", () => refusals > 2);
+    await within("the worker to end", one[Symbol.asyncDispose]());
+  }));
