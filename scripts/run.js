@@ -12,7 +12,7 @@ const PROGRAMS = {
     counts: ["bench/call-cost/main.ts", "bytes, system calls and instructions for a call; they repeat on a busy machine"],
     large: ["bench/large-store/main.ts", "large answers and greedy clients"],
     keys: ["bench/many-keys/main.ts", "the commands on 17 million keys, or on as many as you name"],
-    queue: ["bench/queue/main.ts", "the client's work queue, beside the queue of etcd's recipes"],
+    queue: ["bench/queue/main.ts", "the client's work queue, beside etcd's recipe and BullMQ, and with 400,000 delayed jobs"],
     console: ["bench/console/main.ts", "how soon the web console shows 100,000 keys, and what it costs its server"],
     soak: ["bench/soak/main.ts", "memory and disk of a small store over two hours, beside etcd"],
     memory: ["bench/memory-limit/main.ts", "the peak of memory under a limit, with large deletes, watchers and slow readers"],

@@ -7,27 +7,30 @@ import { runProgram } from "../../test/support/processes.ts";
 import type { Servers } from "../../test/support/stores.ts";
 import { cpuSince } from "../../test/support/usage.ts";
 import { eachOf, PATIENCE_MS, pause } from "../../test/support/wait.ts";
+import type { System } from "../common/systems.ts";
 
+/** What the flags of the benchmark say. */
+export type Pace = { readonly synod: System; readonly measureMs: number; readonly rounds: number };
 export type Load = { readonly backlog: number; readonly workers: number; readonly warmUpMs: number; readonly measureMs: number };
 /** `cpuMicros` is that of the servers and the workers together. Both it and `calls` are for one job. */
 export type Cost = { readonly jobsPerSecond: number; readonly cpuMicros: number; readonly calls: number };
 
-const JOB = "x".repeat(100);
+export const JOB = "x".repeat(100);
 const JOBS_PER_CALL = 50;
 const RECIPE_MS_MAX = 120_000;
 
-const patient = (servers: Servers, observe?: () => void): Client =>
+export const patient = (servers: Servers, observe?: () => void): Client =>
   connect(servers.endpoints, { timeoutMs: PATIENCE_MS, dialTimeoutMs: PATIENCE_MS, observe });
 
-/** Fills the queue that `runQueue` uses for this backlog. */
-export async function fill(servers: Servers, backlog: number): Promise<void> {
+/** Fills the queue `queue-BACKLOG`, which `runQueue` uses. */
+export async function fill(servers: Servers, backlog: number, delayMs = 0): Promise<void> {
   await using db = patient(servers);
   const queue = db.queue(`queue-${backlog}`);
   const firsts = Array.from({ length: Math.ceil(backlog / JOBS_PER_CALL) }, (_, call) => call * JOBS_PER_CALL);
   await eachOf(firsts, 8, async (first) => {
     await db.transact((tx) => {
       for (let job = first; job < Math.min(backlog, first + JOBS_PER_CALL); job++) {
-        tx.add(queue, JOB);
+        tx.add(queue, JOB, { delayMs });
       }
     });
   });

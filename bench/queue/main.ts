@@ -1,71 +1,37 @@
-/** `npm run bench -- queue`: the client's work queue on Synod and on etcd, beside the queue of etcd's Go recipes. It prints a table. */
+/** `npm run bench -- queue`: the client's work queue beside etcd's recipe, beside BullMQ, and under a stampede. It prints three tables. */
 import { parseArgs } from "node:util";
 import { fail, flagsOf, numberOf } from "../../test/support/flags.ts";
-import { HARDWARE_TEXT, tableOf, writeFigures } from "../../test/support/page.ts";
+import { HARDWARE_TEXT, writeFigures } from "../../test/support/page.ts";
 import { ROOT } from "../../test/support/processes.ts";
-import { awaitCalm, CALM_WAIT_MS_MAX } from "../common/calm.ts";
-import { spread } from "../common/statistics.ts";
-import { etcdIfAny, start, synodAt } from "../common/systems.ts";
-import { fullName, numberText } from "../common/text.ts";
-import { buildRecipe, type Cost, fill, type Load, runQueue, runRecipe } from "./load.ts";
+import { synodAt } from "../common/systems.ts";
+import { fullName } from "../common/text.ts";
+import { besideBullMq } from "./bullmq.ts";
+import type { Pace } from "./load.ts";
+import { besideRecipe } from "./recipe.ts";
+import { stampede } from "./stampede.ts";
 
-const BACKLOGS = [1000, 100_000];
-const WORKERS = [1, 10, 100];
-const HEADS = ["backlog", "workers", "jobs/s", "CPU µs a job", "calls a job", "on etcd, jobs/s", "etcd's recipe, jobs/s", "Synod / recipe"];
+const TABLES: Readonly<Record<string, (pace: Pace) => Promise<string>>> = { recipe: besideRecipe, bullmq: besideBullMq, stampede };
 
 const options = {
   seconds: { type: "string", default: "3" },
   rounds: { type: "string", default: "3" },
+  tables: { type: "string", default: Object.keys(TABLES).join() },
   write: { type: "boolean", default: false },
 } as const;
-const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- queue --seconds 1 --rounds 1");
-const measureMs = 1000 * numberOf("seconds", flags.seconds, { min: 0.1, max: 60, isWhole: false });
-const rounds = numberOf("rounds", flags.rounds, { min: 1, max: 9, isWhole: true });
-const synod = synodAt(ROOT);
-const [etcd = fail("this benchmark needs etcd\ntry: set SYNOD_ETCD to its path")] = etcdIfAny();
+const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- queue --seconds 1 --rounds 1 --tables bullmq");
+const pace = {
+  synod: synodAt(ROOT),
+  measureMs: 1000 * numberOf("seconds", flags.seconds, { min: 0.1, max: 60, isWhole: false }),
+  rounds: numberOf("rounds", flags.rounds, { min: 1, max: 9, isWhole: true }),
+};
+const chosen = flags.tables.split(",").map((name) => TABLES[name] ?? fail(`no table is named ${name}\ntry: ${Object.keys(TABLES)}`));
 
-type Round = { readonly ours: Cost; readonly onEtcd: number; readonly recipe: number };
-
-function rowOf({ backlog, workers }: Load, all: readonly Round[]): string[] {
-  const median = (figureOf: (round: Round) => number): number => spread(all.map(figureOf)).median;
-  const recipe = median((round) => round.recipe);
-  const jobsPerSecond = median(({ ours }) => ours.jobsPerSecond);
-  const figures = [jobsPerSecond, median(({ ours }) => ours.cpuMicros), median(({ ours }) => ours.calls), median(({ onEtcd }) => onEtcd)];
-  const ratio = recipe === 0 ? "" : `**${numberText(jobsPerSecond / recipe)}x**`;
-  return [...[backlog, workers, ...figures].map(numberText), recipe === 0 ? "none in 30 s" : numberText(recipe), ratio];
+const parts: string[] = [];
+for (const measure of chosen) {
+  parts.push(await measure(pace));
+  console.error(parts.at(-1));
 }
-
-/** The recipe may leave etcd busy and swollen, so each row has new clusters. */
-async function measure(load: Load): Promise<string[]> {
-  await awaitCalm(CALM_WAIT_MS_MAX);
-  const clusters = await Promise.all([start(synod, 3), start(etcd, 3)]);
-  const [ours, theirs] = clusters;
-  try {
-    const program = await buildRecipe(theirs.cluster.folder);
-    await Promise.all(clusters.map((servers) => fill(servers, load.backlog)));
-    await runQueue(ours, { ...load, workers: 10 }); // lets V8 compile the servers' code
-    const ofClient: Array<Omit<Round, "recipe">> = [];
-    for (let round = 0; round < rounds; round++) {
-      ofClient.push({ ours: await runQueue(ours, load), onEtcd: (await runQueue(theirs, load)).jobsPerSecond });
-    }
-    const all: Round[] = [];
-    for (const round of ofClient) {
-      all.push({ ...round, recipe: await runRecipe(program, theirs, load) });
-    }
-    return rowOf(load, all);
-  } finally {
-    await Promise.all(clusters.map((servers) => servers.close()));
-  }
-}
-
-const rows: string[][] = [];
-for (const backlog of BACKLOGS) {
-  for (const workers of WORKERS) {
-    rows.push(await measure({ backlog, workers, warmUpMs: measureMs / 2, measureMs }));
-    console.error(rows.at(-1)?.join(" | "));
-  }
-}
-const text = `${tableOf(HEADS, rows)}\n\n${fullName(synod)} and ${fullName(etcd)}, Node ${process.versions.node}.\n${HARDWARE_TEXT}.`;
+const text = [...parts, `${fullName(pace.synod)}, Node ${process.versions.node}.\n${HARDWARE_TEXT}.`].join("\n\n");
 console.log(text);
 if (flags.write) {
   writeFigures("internals/performance", "queue", text);
