@@ -116,7 +116,7 @@ const SCRIPTS: Readonly<Record<string, Script>> = {
 };
 
 /** The examples that other files run. */
-const ELSEWHERE = ["Connect", "With TLS and a user", "A scheduler"];
+const ELSEWHERE = ["Connect", "With TLS and a user", "A scheduler", "A webhook service"];
 
 const examples = new Examples();
 after(() => examples.remove());
