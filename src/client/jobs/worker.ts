@@ -4,7 +4,7 @@ import { boundsOf } from "../calls/caller.ts";
 import { checkMs } from "../calls/settings.ts";
 import { checkWhole, hasCode } from "../checks.ts";
 import { StoreError } from "../error.ts";
-import { isRefusedForNow, isTurnedAway, Patience } from "../outlast.ts";
+import { isRefusedForNow, Patience } from "../outlast.ts";
 import { runtime } from "../runtime.ts";
 import type { Scope } from "../scope.ts";
 import { GuardLost } from "../store/commit.ts";
@@ -66,10 +66,11 @@ class Worker<V> implements Employer<V> {
     for (let round = 0; !signal.aborted; round++) {
       try {
         const shift = new Shift(this, await Registration.join(this.scope, { ttlSeconds: this.ttlSeconds, signal }));
+        this.patience.reset();
         await shift.run();
         await (signal.aborted ? this.untilClosed(shift.release()) : undefined);
       } catch (error) {
-        if ((round === 0 && isTurnedAway(error)) || error instanceof GuardLost || !(this.waitsOut(error) || hasCode(error, "lost"))) {
+        if (error instanceof GuardLost || !(this.patience.waitsOutOnceStarted(error) || hasCode(error, "lost"))) {
           this.stop.abort(error);
         }
         await backOff(round, { endsAt: NEVER, signal });
