@@ -9,6 +9,8 @@ import { eventually, Reader } from "../faults/cast.ts";
 export const NAME = "name";
 /** No lease ends while a state lasts. */
 const LONG = { ttlSeconds: 600 };
+/** The state has usually begun by then. */
+const DUE_MS = 2000;
 
 export type Cell = {
   /** The client under test. */
@@ -165,4 +167,55 @@ export const LOOPS: readonly Loop[] = [
       return { result, goesOn };
     },
   },
+  {
+    title: "an idle worker",
+    start({ db, other, forgets }) {
+      const done = new Set<string>();
+      const result = db.queue(NAME).work(({ value }) => done.add(value), LONG);
+      // Nobody can add a job in most states, so this one becomes due by itself.
+      const added = other.queue(NAME).add("delayed", { delayMs: DUE_MS });
+      added.catch(() => undefined); // a worker that starts during the state does without it
+      const started = () => eventually("the worker", async () => (await other.count({ prefix: `${NAME}/workers/` })) === 1);
+      const stir = () => added.then(() => eventually("the delayed job", () => forgets || done.has("delayed")));
+      return { result, started, stir, goesOn: () => completesAnother(other, done) };
+    },
+  },
+  {
+    title: "a worker with a job",
+    isEarlyOnly: true,
+    start({ db, other }) {
+      const done = new Set<string>();
+      const mayEnd = Promise.withResolvers<void>();
+      let runs = 0;
+      const result = db.queue(NAME).work(async ({ value }) => {
+        runs++;
+        await mayEnd.promise;
+        done.add(value);
+      }, LONG);
+      const started = () =>
+        other
+          .queue(NAME)
+          .add("long")
+          .then(() => eventually("the handler", () => runs > 0));
+      const stir = (): Promise<void> => {
+        mayEnd.resolve();
+        return untilNoJobs(other);
+      };
+      const goesOn = async (): Promise<void> => {
+        await completesAnother(other, done);
+        assert.equal(runs, 2);
+      };
+      return { result, started, stir, goesOn };
+    },
+  },
 ];
+
+function untilNoJobs(other: Store<string>): Promise<void> {
+  return eventually("the jobs to be completed", async () => (await other.count({ prefix: `${NAME}/values/` })) === 0);
+}
+
+async function completesAnother(other: Store<string>, done: ReadonlySet<string>): Promise<void> {
+  await until("a new job", () => other.queue(NAME).add("another", { id: "another" }));
+  await eventually("its handler", () => done.has("another"));
+  await untilNoJobs(other);
+}

@@ -121,11 +121,12 @@ function rowsOf(state: State): readonly Row[] {
 }
 
 /** Each warning names the state, and no loop has warned twice. On a busy machine any first connection may be slow. */
-function checkWarnings({ warning }: State, events: readonly ClientEvent[]): void {
+function checkWarnings({ warning, restores }: State, events: readonly ClientEvent[]): void {
+  const allowed = [warning, SLOW, restores === "nothing of the loops" ? /has lost its claim/ : undefined];
   const subjects = new Set<string>();
   for (const { error } of events.filter((event) => event.kind === "background-error")) {
     const subject = error.message.replace(/ waits: .*/s, "");
-    assert.ok([warning, SLOW].some((text) => text?.test(error.message)) && !subjects.has(subject), error);
+    assert.ok(allowed.some((text) => text?.test(error.message)) && !subjects.has(subject), error);
     subjects.add(subject);
   }
 }
