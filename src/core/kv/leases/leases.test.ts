@@ -99,7 +99,9 @@ test("grants: a taken id, a time beyond etcd's limit, and a quota that leases fi
   assert.equal(refusedAs(grant(store, ONE)), "lease-exists");
   run(store, { kind: "setQuota", bytes: 2 * LEASE_OVERHEAD_BYTES });
   grant(store, leaseId(2n));
-  assert.equal(refusedAs(grant(store, leaseId(3n))), "quota-exceeded");
+  assert.equal(refusedAs(run(store, { kind: "grantLease", lease: leaseId(3n), ttlSeconds: 10 }, 13)), "quota-exceeded");
+  assert.equal(grant(store, leaseId(3n)).kind, "leaseGranted", "the reserve has room for one");
+  assert.equal(refusedAs(grant(store, leaseId(4n))), "quota-exceeded");
   assert.equal(refusedAs(put(store, "a", "1")), "quota-exceeded");
   assert.equal(run(store, { kind: "revokeLease", lease: ONE }).kind, "leaseEnded", "a revoke is the way out");
 });
