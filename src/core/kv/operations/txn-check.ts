@@ -91,7 +91,7 @@ function checkBranches({ success, failure }: TxnRequest): KvError | undefined {
 }
 
 function isSound(branch: readonly Operation[]): boolean {
-  return isAlone(branch) || putsDistinctKeys(branch) || new BranchWrites().collect(branch);
+  return isAlone(branch) || writesDistinctKeys(branch, new Set()) || new BranchWrites().collect(branch);
 }
 
 /** Whether a branch has at most one plain operation, so that no writes can conflict. This is the common case. */
@@ -99,10 +99,15 @@ function isAlone(branch: readonly Operation[]): boolean {
   return branch.length === 0 || (branch.length === 1 && branch[0]?.kind !== "txn");
 }
 
-/** Whether a branch only puts, and no two of its keys have the same checksum. This is the common case of a bulk load. */
-function putsDistinctKeys(branch: readonly Operation[]): boolean {
-  const sums = new Set<number>();
-  return branch.every((operation, i) => operation.kind === "put" && sums.add(crc32c(operation.key) | 0).size > i);
+/** Whether a branch writes only single keys, and no two with the same checksum. This is the common case of a bulk load, and of a queue. */
+function writesDistinctKeys(branch: readonly Operation[], sums: Set<number>): boolean {
+  return branch.every((operation) => {
+    if (operation.kind === "txn") {
+      return writesDistinctKeys(operation.success, sums) && writesDistinctKeys(operation.failure, sums);
+    }
+    const isSingle = operation.kind === "put" || operation.rangeEnd === undefined;
+    return operation.kind === "range" || (isSingle && sums.size < sums.add(crc32c(operation.key) | 0).size);
+  });
 }
 
 /** Gathers the writes of one branch, refusing a key put twice, or put and deleted. */
