@@ -65,7 +65,7 @@ export class Head {
     const at = this.indexOf(name);
     const { place } = this.jobs[at] ?? {};
     if (place?.name === name && place.revision === revision) {
-      this.jobs.splice(at, 1);
+      this.remove(at);
     }
   }
 
@@ -131,7 +131,7 @@ export class Head {
       const at = this.indexOf(name);
       const { place } = this.jobs[at] ?? {};
       if (place?.name === name) {
-        this.jobs.splice(at, 1);
+        this.remove(at);
         this.events.onLeft(place.id);
       }
       if (type === EVENT_TYPE.put) {
@@ -150,6 +150,11 @@ export class Head {
     const at = this.indexOf(place.name);
     assert(this.jobs[at]?.place.name !== place.name, "the copy has each key once");
     this.jobs.splice(at, 0, { place, turnAtUs: turnAtUs(place), lot: lotOf(place.id), heardAt: runtime.steadyMs() });
+  }
+
+  /** Most jobs leave at the front, where V8 need not move the others. */
+  private remove(at: number): void {
+    void (at === 0 ? this.jobs.shift() : this.jobs.splice(at, 1));
   }
 
   /** Where that key stands, or would stand. */
