@@ -3,7 +3,10 @@ import { writeFileSync } from "node:fs";
 import { messageOf } from "../../src/base/errors.ts";
 import { badArgument, EXIT } from "../../src/terminal/errors.ts";
 import type { Flags } from "../../src/terminal/flags.ts";
+import { REFUSALS } from "../client/plan.ts";
+import { CASES } from "../client/promises.ts";
 import * as real from "../client/run.ts";
+import { Tally } from "../engine/tally.ts";
 import { simOptions } from "./options.ts";
 import { drain, loadPlanted, SIM } from "./simulator.ts";
 
@@ -18,8 +21,10 @@ export async function runClient(flags: Flags): Promise<number> {
   const { seed: first, seeds, trace, mutant } = simOptions(flags);
   const { runClientSeed } = mutant === null ? real : await loadPlanted<typeof real>(mutant, "sim/client/run.ts");
   const failed: number[] = [];
+  const met = new Tally();
   for (let seed = first; seed < first + seeds; seed++) {
-    const { broken, lines } = await runClientSeed(seed, drain);
+    const { broken, lines, tally } = await runClientSeed(seed, drain);
+    met.addAll(tally);
     if (trace !== null) {
       writeTrace(trace, `seed ${seed}\n${lines.join("\n")}\n`, seed === first ? "w" : "a");
     }
@@ -27,6 +32,9 @@ export async function runClient(flags: Flags): Promise<number> {
       process.stdout.write(`seed ${seed} breaks "${promise}": ${text}\n`);
     }
     failed.push(...(broken.size > 0 ? [seed] : []));
+  }
+  for (const name of [...REFUSALS, ...CASES]) {
+    process.stdout.write(`${String(met.of(name)).padStart(8)}  ${name}\n`);
   }
   process.stdout.write(`Seeds ${first} to ${first + seeds - 1} of the client: ${failed.length} with a violation.\n`);
   if (failed.length > 0) {

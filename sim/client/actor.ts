@@ -187,6 +187,9 @@ export class Actor {
     );
     this.requests += Number(event.kind === "request");
     this.hasHeardOfBadValue ||= event.kind === "background-error" && event.error.code === "bad-value";
+    if (event.kind === "background-error" && ["refused", "no-space"].includes(event.error.code)) {
+      this.stage.cluster.tally.add(`loop waited out ${event.error.code}`);
+    }
     for (const listener of this.listeners) {
       listener(event);
     }

@@ -17,7 +17,10 @@ const OF_PROCESSES = ["pause", "suspend"] as const;
 /** `revoke` ends leases or deletes their keys, `evict` ends sessions, and `logout` tokens. `deny` takes the user's rights for a while. */
 const OF_THE_STORE = ["compact", "revoke", "evict", "logout", "deny"] as const;
 export const RUNBOOKS = ["restore", "force", "replace"] as const;
-export const TROUBLES = [...OF_SERVERS, ...OF_CONNECTIONS, ...OF_PROCESSES, ...OF_THE_STORE, ...RUNBOOKS] as const;
+const FAULTS = [...OF_SERVERS, ...OF_CONNECTIONS, ...OF_PROCESSES, ...OF_THE_STORE, ...RUNBOOKS] as const;
+/** The servers work, but refuse writes. `alarm` is etcd's NOSPACE, raised by hand. `full` is a backlog of jobs that fills the quota. */
+export const REFUSALS = ["fence", "alarm", "full"] as const;
+export const TROUBLES = [...FAULTS, ...REFUSALS] as const;
 /** These test the most promises, so they are drawn more often. */
 const FAVOURITES = ["freeze", "freeze", "slow", "slow", "silent", "cut", "offline", "suspend", "revoke", "compact"] as const;
 
@@ -76,7 +79,7 @@ export function drawPlan(prng: Prng, seed: number): Plan {
   const order = shuffled(prng, range(SERVERS));
   const flood = nextChance(prng, 0.04) ? pick(prng, ["burst", "slow reader"] as const) : undefined;
   const troubles = flood === "burst" ? [SLOW_LINK] : nextChance(prng, 0.3) ? drawFailure(prng, order[0] ?? 0) : drawTroubles(prng, order);
-  return {
+  const plan: Plan = {
     etcdVersion: nextChance(prng, 0.2) ? pick(prng, ["3.4.23", "3.7.0"]) : undefined,
     tokens:
       nextChance(prng, 0.25) || troubles.some(({ kind }) => isAmong(["logout", "deny"], kind))
@@ -95,6 +98,9 @@ export function drawPlan(prng: Prng, seed: number): Plan {
     limit: pick(prng, [undefined, undefined, undefined, 2, 4]),
     hasDeadlyJobs: nextChance(prng, 0.3),
   };
+  // A restore might bring a fence or a backlog back, and a flood does not fit a small quota.
+  const mayRefuse = flood === undefined && !troubles.some(({ kind }) => isAmong(RUNBOOKS, kind));
+  return mayRefuse && nextChance(prng, hasJobs ? 0.6 : 0.2) ? { ...plan, troubles: [...troubles, ...drawRefusals(prng, troubles)] } : plan;
 }
 
 function drawClient(prng: Prng, id: number, order: readonly number[], troubles: readonly Trouble[]): Omit<ClientPlan, "isKilled"> {
@@ -130,7 +136,7 @@ function drawFailure(prng: Prng, server: number): readonly Trouble[] {
 
 /** A seed has one pair of kinds, seldom more or fewer: a third trouble often hides what two would show. The kinds come together. */
 function drawTroubles(prng: Prng, order: readonly number[]): readonly Trouble[] {
-  const kinds = range(pick(prng, [1, 1, 2, 2, 2, 2, 2, 2, 2, 2, 3, 3, 5])).map(() => pick(prng, [...TROUBLES, ...FAVOURITES]));
+  const kinds = range(pick(prng, [1, 1, 2, 2, 2, 2, 2, 2, 2, 2, 3, 3, 5])).map(() => pick(prng, [...FAULTS, ...FAVOURITES]));
   kinds.push(...(kinds.includes("deny") ? (["revoke"] as const) : [])); // shows whether a watch in the background has outlasted it
   const rounds = nextInt(prng, 1, 4);
   const roundMs = Math.floor((WORK_END_MS - TROUBLES_FROM_MS) / rounds);
@@ -145,6 +151,15 @@ function drawTroubles(prng: Prng, order: readonly number[]): readonly Trouble[] 
         const server = nextChance(prng, 0.7) ? (order[round % SERVERS] ?? 0) : pick(prng, order);
         return aimed(prng, { kind, ...when }, server);
       });
+  });
+}
+
+/** They come on top of the other troubles, shortly before or after the start of one. */
+function drawRefusals(prng: Prng, others: readonly Trouble[]): readonly Trouble[] {
+  const kinds = pick(prng, [["fence"], ["fence"], ["alarm"], ["full"], ["full"], ["fence", "full"]] as const);
+  return kinds.map((kind) => {
+    const at = Math.max(TROUBLES_FROM_MS, pick(prng, others).at + nextInt(prng, -2000, 2000));
+    return { kind, at, forMs: pick(prng, [300, 3000, 8000]) };
   });
 }
 

@@ -64,6 +64,7 @@ export const PROMISES = [
   "a key goes within a tenth after its ttlSeconds",
   "an announced key is put again",
   "a withdrawn key stays away",
+  "locks and elections outlast a fence and a full store",
   // Work queues
   "no job is lost",
   "no job is completed twice",
@@ -87,6 +88,7 @@ export const PROMISES = [
   "a worker keeps to its concurrency",
   "no claim exceeds the limit",
   "a worker outlasts failures",
+  "a store that a backlog has filled drains by itself",
   "a worker that stops lets its handlers finish",
   "close hands the jobs back",
   "an id adds its job only once",
@@ -101,6 +103,22 @@ export const PROMISES = [
   "an idle client does not keep the process alive",
   "close takes a second at most",
   "close ends all work",
+] as const;
+
+/** The cases that a batch of seeds must have met, beside each trouble. A check says little if its case never came. */
+export const CASES = [
+  "client killed",
+  "job given out again",
+  "job blamed for a lost claim",
+  "job handed back",
+  "try timed out",
+  "limit reached",
+  "id met again",
+  "call failed with refused",
+  "call failed with no-space",
+  "loop waited out refused",
+  "loop waited out no-space",
+  "worker started in a full store",
 ] as const;
 
 export type ClientPromise = (typeof PROMISES)[number];

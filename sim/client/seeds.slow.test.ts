@@ -8,22 +8,13 @@ import { range } from "../scenario/random.ts";
 import { drain } from "../testing/drain.ts";
 import { REPOSITORY } from "../testing/planter.ts";
 import { TROUBLES } from "./plan.ts";
-import { PROMISES } from "./promises.ts";
+import { CASES, PROMISES } from "./promises.ts";
 import { runClientSeed } from "./run.ts";
 
 /** A token that ends during a hurried write or at a frozen stream, a grant that is outrun, and a look at a resuming map. Few seeds draw these. */
 const RARE = [110_301, 111_503, 110_346, 993_785_770];
 const SEEDS = [...range(70).map((at) => at + 1), ...RARE];
 const HANDLES = ["Client", "Store", "Pages", "Live", "Transaction", "Planner", "Held", "Lock", "Term", "Announcement", "Queue", "Job"];
-const OF_JOBS = [
-  "client killed",
-  "job given out again",
-  "job blamed for a lost claim",
-  "job handed back",
-  "try timed out",
-  "limit reached",
-  "id met again",
-];
 const covered = new Tally();
 
 for (const seed of SEEDS) {
@@ -41,7 +32,7 @@ test("those seeds meet each trouble, check, method and option but tls", () => {
     return prefix === undefined ? [] : [...body.matchAll(/^ {2}(?:readonly )?(\w+)[?:(<]/gm)].map(([, member]) => prefix + member);
   });
   deepEqual(
-    [...TROUBLES, ...OF_JOBS, ...PROMISES, ...members].filter((name) => covered.of(name) === 0),
+    [...TROUBLES, ...CASES, ...PROMISES, ...members].filter((name) => covered.of(name) === 0),
     ["option tls"],
   );
 });

@@ -1,5 +1,5 @@
 /** What one client may expect, judged by the troubles of its seed. It must never ask the client or a server for an excuse. */
-import { type ClientPlan, isAmong, type Trouble } from "./plan.ts";
+import { type ClientPlan, isAmong, REFUSALS, type Trouble } from "./plan.ts";
 import type { Stage } from "./world/stage.ts";
 
 /** Servers have restarted and reconnected this long after a trouble, and delayed bytes have arrived. */
@@ -26,16 +26,23 @@ export class Weather {
     this.silenceMs = client.options.silenceMs ?? 10_000;
   }
 
-  /** The troubles that can delay or fail a call. A forgotten connection does so whenever it is used next. */
+  /** The troubles that can delay a call, or leave it without an answer. */
   troubles(from: number, to = this.stage.now): readonly Trouble[] {
-    return this.stage.troubles.filter(({ kind, at, forMs, client = this.client.id }) => {
-      const end = kind === "forgotten" ? Number.POSITIVE_INFINITY : at + forMs + (kind === "founding" ? PROMPT_MS : AFTERMATH_MS);
-      return client === this.client.id && at <= to && from < end && !isAmong(["compact", "revoke", "goaway"], kind);
-    });
+    return this.met(from, to).filter(({ kind }) => !isAmong(["compact", "revoke", "goaway", ...REFUSALS], kind));
   }
 
   had(from: number, ...kinds: ReadonlyArray<Trouble["kind"]>): boolean {
-    return this.troubles(from).some(({ kind }) => isAmong(kinds, kind));
+    return this.met(from, this.stage.now).some(({ kind }) => isAmong(kinds, kind));
+  }
+
+  /** Whether it was calm, and no fence kept keys from going. */
+  canDelete(from: number): boolean {
+    return this.isCalm(from) && !this.had(from, "fence");
+  }
+
+  /** Whether it was calm, and the store took all writes. */
+  canWrite(from: number): boolean {
+    return this.isCalm(from) && !this.had(from, ...REFUSALS);
   }
 
   isCalm(from: number): boolean {
@@ -65,6 +72,14 @@ export class Weather {
       : this.canFailOver(from);
     const dueAt = this.isCalm(from) ? now - PROMPT_MS : from;
     return canMove && since <= dueAt ? history.revisionAt(dueAt) : 0;
+  }
+
+  /** A forgotten connection is met whenever it is used next. */
+  private met(from: number, to: number): readonly Trouble[] {
+    return this.stage.troubles.filter(({ kind, at, forMs, client = this.client.id }) => {
+      const end = kind === "forgotten" ? Number.POSITIVE_INFINITY : at + forMs + (kind === "founding" ? PROMPT_MS : AFTERMATH_MS);
+      return client === this.client.id && at <= to && from < end;
+    });
   }
 
   private hitsOneServer(from: number): boolean {

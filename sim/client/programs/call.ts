@@ -14,6 +14,8 @@ export type Call = {
    */
   readonly takes?: "many" | "pages" | "turn" | "work" | "watch";
   readonly isWrite?: boolean;
+  /** It must wait until the store takes writes again. */
+  readonly outlasts?: boolean;
   /** Whether the state of the store explains this code. */
   readonly explains?: (code: StoreErrorCode) => boolean;
 };
@@ -100,7 +102,9 @@ function judgeEnd(actor: Actor, what: Call, result: Result<unknown>, text: strin
   if (actor.now - from < (stage.plan.tokens?.tokenTtlMs ?? 0) - 1000 && !weather.had(from, "logout")) {
     actor.demand("the client logs in again when its token expires", code !== "unauthenticated", text);
   }
-  if (!result.ok && !isUnserved(error) && !(code === "unauthenticated" && stage.plan.tokens !== undefined)) {
+  if (code === "refused" || code === "no-space") {
+    judgeRefusal(actor, what, { code, from }, text);
+  } else if (!result.ok && !isUnserved(error) && !(code === "unauthenticated" && stage.plan.tokens !== undefined)) {
     const isExplained = code === "session-expired" ? weather.had(0, "evict", "restore", "force") : code && what.explains?.(code);
     actor.demand(
       "an error's code names its cause",
@@ -111,6 +115,17 @@ function judgeEnd(actor: Actor, what: Call, result: Result<unknown>, text: strin
   if (what.options.timeoutMs === undefined || (what.takes !== "turn" && what.takes !== "work")) {
     judgeService(actor, what, result, text);
   }
+}
+
+function judgeRefusal(actor: Actor, what: Call, { code, from }: { readonly code: string; readonly from: number }, text: string): void {
+  const { weather, stage } = actor;
+  stage.cluster.tally.add(`call failed with ${code}`);
+  actor.demand(
+    "an error's code names its cause",
+    code === "refused" ? weather.had(from, "fence") : weather.had(from, "alarm", "full"),
+    text,
+  );
+  actor.demand("locks and elections outlast a fence and a full store", what.outlasts !== true, text);
 }
 
 function judgeService(actor: Actor, { options, isWrite, takes }: Call, result: Result<unknown>, text: string): void {

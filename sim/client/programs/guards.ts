@@ -26,7 +26,7 @@ const WAYS: ReadonlyArray<readonly [string, Way]> = [
 export async function writeGuarded(actor: Actor): Promise<void> {
   const name = `guards/${actor.stage.unique()}`;
   const options = { ttlSeconds: actor.pick([undefined, 2, 3]) };
-  await call(actor, { name: `hold ${name}`, options: {}, takes: "work" }, async () => {
+  await call(actor, { name: `hold ${name}`, options: {}, takes: "work", outlasts: true }, async () => {
     if (actor.chance(0.5)) {
       return await writeUnder(actor, await actor.store.lock(name, options));
     }

@@ -72,7 +72,11 @@ export function demandFreed(actor: Actor, { key, held, from: heldFrom }: Holding
   actor.demand(WARNS, held.signal.aborted, `${key} is released`);
   actor.process.after(actor.isClosed ? PROMPT_MS : 0, () => {
     const canFailOver = !actor.isClosed && weather.timeoutMs >= 5000 && weather.canFailOver(from);
-    if ((canFailOver || weather.isCalm(actor.isClosed ? heldFrom : from)) && !weather.had(heldFrom, "restore", "force")) {
+    if (
+      (canFailOver || weather.isCalm(actor.isClosed ? heldFrom : from)) &&
+      !weather.had(heldFrom, "restore", "force") &&
+      !weather.had(from, "fence")
+    ) {
       actor.demand("a release frees at once", actor.history.entry(key) === undefined, `${key} is still there`);
     }
   });

@@ -53,7 +53,7 @@ function judgeLife(actor: Actor, { key, entry, at }: Version, from: number): voi
   // The time counts from the sending of the attempt that was applied. One that a trouble held back may be as old as the call.
   const wasHeldBack = weather.troubles(from, at).some((one) => one.byMs !== undefined || one.at + one.forMs <= at || one.kind === "cut");
   actor.demand("a key lives for its ttlSeconds", gone === undefined || end >= (wasHeldBack ? from : at) + TTL_MS, text);
-  if (weather.troubles(from, end).length === 0) {
+  if (weather.troubles(from, end).length === 0 && !weather.had(from, "fence")) {
     actor.demand("a key goes within a tenth after its ttlSeconds", end <= at + TTL_MS + LATE_MS, text);
   }
 }
@@ -88,7 +88,7 @@ export async function announce(actor: Actor): Promise<void> {
     await announcement.withdraw();
     actor.demand(
       "a withdrawn key stays away",
-      history.entry(key) === undefined || actor.isClosed || !weather.isCalm(announced.from),
+      history.entry(key) === undefined || actor.isClosed || !weather.canDelete(announced.from),
       `${key} stays`,
     );
   }

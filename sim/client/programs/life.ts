@@ -2,6 +2,7 @@
 import { MICROS_A_MILLI } from "../../engine/engine.ts";
 import type { Actor } from "../actor.ts";
 import { PROMPT_MS } from "../weather.ts";
+import { fillAndDrain } from "./backlog.ts";
 import { burst, slowReader } from "./floods.ts";
 import { writeGuarded } from "./guards.ts";
 import { announce, commitWithTtl, lease, putWithTtl } from "./leases.ts";
@@ -97,6 +98,9 @@ export function begin(actor: Actor): void {
   } else if (closesAt !== undefined) {
     actor.spawn(close, closesAt - actor.now);
   }
+  for (const { at, forMs } of troubles.filter(({ kind }) => kind === "full" && id === 1)) {
+    actor.spawn(() => fillAndDrain(actor, forMs), at - actor.now);
+  }
   if (id === 0 && flood !== undefined) {
     actor.spawn(flood === "burst" ? burst : slowReader, actor.pick(troubles).at - 10 - actor.now);
   }
@@ -130,10 +134,10 @@ export async function close(actor: Actor): Promise<void> {
   actor.isClosed = true;
   await actor.db.close();
   actor.demand("close takes a second at most", actor.now - from <= CLOSE_MS || !weather.hasRun(from), `it takes ${actor.now - from} ms`);
-  if (weather.isCalm(from - weather.timeoutMs) && !actor.stage.plan.rewinds) {
+  if (weather.canDelete(from - weather.timeoutMs) && !actor.stage.plan.rewinds) {
     actor.demand("a release frees at once", actor.history.entry(`idle/${actor.plan.id}`) === undefined, "close leaves a key");
   }
-  if (weather.isCalm(from)) {
+  if (weather.canDelete(from) && !weather.had(from, "alarm")) {
     demandHandedBack(actor, floor);
   }
   await actor.sleep(actor.running > 1 ? WIND_UP_MS : PROMPT_MS);

@@ -16,7 +16,7 @@ export async function lock(actor: Actor): Promise<void> {
   const options = holdOptions(actor);
   const explains = (code: string): boolean => code === "lost" && (!weather.isCalm(from) || actor.stage.revoked.size > 0);
   const result = await (actor.chance(0.6)
-    ? call(actor, { name: "lock", options, takes: "turn" }, () => store.lock(LOCK, options))
+    ? call(actor, { name: "lock", options, takes: "turn", outlasts: true }, () => store.lock(LOCK, options))
     : call(actor, { name: "tryLock", options, takes: "many", explains }, () => store.tryLock(LOCK, options)));
   if (result.ok && result.value === undefined) {
     const wasTaken = history.some(result.floor, (revision) => history.entries(`${LOCK}/`, revision).length > 1);
@@ -41,7 +41,7 @@ export async function lockAndWork(actor: Actor): Promise<void> {
     done = { holding, at: actor.now, isHeld: history.entry(holding.key) !== undefined };
   };
   const explains = (code: string): boolean => code === "lost" && done !== undefined && !mustBeKept(actor, done.holding);
-  const result = await call(actor, { name: "lock with work", options, takes: "work", explains }, () =>
+  const result = await call(actor, { name: "lock with work", options, takes: "work", outlasts: true, explains }, () =>
     actor.store.lock(LOCK, run, options),
   );
   if (done !== undefined) {
@@ -53,7 +53,7 @@ export async function lockAndWork(actor: Actor): Promise<void> {
 export async function elect(actor: Actor): Promise<void> {
   const { history, stage } = actor;
   const options = holdOptions(actor);
-  await call(actor, { name: "elect", options, takes: "work" }, async () => {
+  await call(actor, { name: "elect", options, takes: "work", outlasts: true }, async () => {
     let from = actor.now;
     for await (const term of actor.store.elect(ELECTION, `candidate ${stage.unique()}`, options)) {
       const holding = await work(actor, ELECTION, term, { from, options });

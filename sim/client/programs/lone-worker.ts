@@ -32,7 +32,7 @@ export async function workAlone(actor: Actor): Promise<void> {
   });
   await actor.sleep(TIMEOUT_MS + RETRY_MS + PROMPT_MS);
   const isRevoked = history.under(`${name}/workers/`).some(({ entry }) => stage.revoked.has(entry?.lease ?? ""));
-  if (weather.isCalm(from) && !isRevoked && !actor.isClosed) {
+  if (weather.canWrite(from) && !isRevoked && !actor.isClosed) {
     const text = `${name} ran ${seen.map(({ value, atMs }) => `${value} at ${atMs}`)}`;
     const order = seen.filter(({ tries }) => tries === 1).map(({ value }) => value);
     const [failedAt = 0, retriedAt = Number.POSITIVE_INFINITY] = seen.filter(({ value }) => value === order[0]).map(({ atMs }) => atMs);

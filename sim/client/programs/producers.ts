@@ -1,5 +1,5 @@
 /** Programs that add jobs to the shared queue. Each function makes one round. */
-import type { Queue } from "../../../src/client/index.ts";
+import type { Queue, StoreErrorCode } from "../../../src/client/index.ts";
 import { runtime } from "../../../src/client/runtime.ts";
 import { range } from "../../scenario/random.ts";
 import type { Actor } from "../actor.ts";
@@ -7,6 +7,7 @@ import type { Version } from "../world/history.ts";
 import { IDS, QUEUE, VALUES } from "../world/jobs.ts";
 import { LATE_MS, mayBeLost, TTL_MS } from "./leases.ts";
 import { write } from "./write.ts";
+import { isContention } from "./writers.ts";
 
 type GivenId = { readonly id: string; readonly rememberSeconds?: number };
 
@@ -33,7 +34,9 @@ async function add(actor: Actor): Promise<void> {
   const [queue, options, delayMs] = [queueOf(actor), actor.bounds(), actor.pick([undefined, undefined, undefined, 50, 1500])];
   const given = actor.chance(0.3) ? actor.pick(GIVEN_IDS) : undefined;
   const isAlone = actor.chance(given === undefined ? 0.7 : 0.5);
-  const what = { name: `add ${given?.id ?? "without an id"}`, key: VALUES, options, ...(given && { explains: mayBeLost(actor) }) };
+  const isLost = mayBeLost(actor);
+  const explains = (code: StoreErrorCode): boolean => isLost(code) || (!isAlone && isContention(code));
+  const what = { name: `add ${given?.id ?? "without an id"}`, key: VALUES, options, ...(given && { explains }) };
   await write(actor, { ...what, ...(!isAlone && { takes: "many" }) }, async (mint) => {
     const value = mint((version) => given && judgeOnce(actor, given, version));
     if (delayMs !== undefined) {
@@ -73,7 +76,7 @@ function judgeRepeat(actor: Actor, { id, rememberSeconds }: GivenId, first: Vers
   const isFirst = stage.jobs.givenIds.get(first?.entry?.value ?? "")?.id === id;
   stage.cluster.tally.add("id met again");
   actor.demand("add gives the id of the first job", isFirst, `for ${id} it gives ${first?.key}`);
-  if (first !== undefined && rememberSeconds !== undefined && weather.isCalm(first.at)) {
+  if (first !== undefined && rememberSeconds !== undefined && weather.canDelete(first.at)) {
     actor.demand("an id is forgotten after rememberSeconds", from <= first.at + TTL_MS + LATE_MS, `${id} still stands for ${first.key}`);
   }
 }

@@ -3,7 +3,7 @@ import type { Job } from "../../../src/client/index.ts";
 import type { Actor } from "../actor.ts";
 import { AFTERMATH_MS } from "../weather.ts";
 import { IDS, leaseOf, QUEUE, TRIES, VALUES, WORKERS, type Worker } from "../world/jobs.ts";
-import { call, codeOf, describe } from "./call.ts";
+import { call, codeOf, describe, type Result } from "./call.ts";
 import { handle, STOPS, seatedTries } from "./handler.ts";
 import { queueOf } from "./producers.ts";
 
@@ -87,6 +87,13 @@ async function work(actor: Actor, signal: AbortSignal): Promise<void> {
   const result = await call(actor, { name: "work", options: { signal }, takes: "work" }, () => queueOf(actor).work(handler, options));
   const running = seatedTries(actor, worker).length;
   actor.demand(STOPS, running === 0 || actor.isClosed, `work ends before ${running} handlers`);
+  demandOutlasted(actor, result, signal, hasBegun);
+}
+
+/** Judges the end of a call of `work`. */
+export function demandOutlasted(actor: Actor, result: Result<void>, signal: AbortSignal, hasBegun: boolean): void {
+  const { weather } = actor;
+  const { from } = result;
   const error = result.ok ? undefined : result.error;
   const code = codeOf(error);
   const isRefused = code === "permission-denied" || (code === "unauthenticated" && !weather.isCalm(from)); // `call` judges these

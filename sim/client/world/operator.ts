@@ -1,6 +1,7 @@
 /** The operator of a client's seed: founds and fills the store, and causes the troubles that are not the servers' faults. */
-import { Auth, KV, Lease } from "../../../src/api/gen/etcd/rpc_pb.ts";
+import { AlarmRequest_AlarmAction as Action, AlarmType, Auth, KV, Lease, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.ts";
 import { KeyValueStore } from "../../../src/api/gen/keyvaluestore_pb.ts";
+import { FENCE_ID } from "../../../src/base/fence.ts";
 import { nextChance, nextInt } from "../../../src/base/prng.ts";
 import { utf8Encode } from "../../../src/base/utf8.ts";
 import { prefixEnd } from "../../../src/core/kv/model.ts";
@@ -58,22 +59,41 @@ export async function cause(stage: Stage, trouble: Trouble, process: Side | unde
     clock?.wake();
     process?.host.resume();
   }
-  if (kind === "deny") {
-    await stage.during(kind, () => deny(stage, forMs));
+  const toggle = TOGGLES[kind];
+  if (toggle !== undefined) {
+    await stage.during(kind, () => impose(stage, toggle, forMs));
   }
   for (; stage.now < at + forMs; await api.sleep(nextInt(stage.prng, 100, 2000))) {
     STRIKES[kind]?.(stage, trouble, nextInt(stage.prng, 0, SERVERS));
   }
 }
 
-/** A revoke without an answer could take effect at any later time, so the operator then goes on granting. */
-async function deny(stage: Stage, forMs: number): Promise<void> {
+/** Begins or ends a trouble through the server `via`. */
+type Toggle = (stage: Stage, via: number, isOn: boolean) => Promise<{ readonly ok: boolean }>;
+
+/** These troubles last until the operator ends them. */
+const TOGGLES: Partial<Record<Trouble["kind"], Toggle>> = {
+  deny: ({ site }, via, isOn) =>
+    isOn
+      ? site.api.call(via, Auth.method.userRevokeRole, { name: "app", role: "app" }, BOUNDS)
+      : site.api.call(via, Auth.method.userGrantRole, { user: "app", role: "app" }, BOUNDS),
+  fence: toggleAlarm(AlarmType.CORRUPT, FENCE_ID),
+  alarm: toggleAlarm(AlarmType.NOSPACE, 1n),
+};
+
+function toggleAlarm(alarm: AlarmType, memberID: bigint): Toggle {
+  return ({ site }, via, isOn) =>
+    site.api.call(via, Maintenance.method.alarm, { action: isOn ? Action.ACTIVATE : Action.DEACTIVATE, alarm, memberID }, BOUNDS);
+}
+
+/** A call without an answer could begin the trouble at any later time, so the operator then goes on ending it. */
+async function impose(stage: Stage, toggle: Toggle, forMs: number): Promise<void> {
   const { api } = stage.site;
   const via = (): number => nextInt(stage.prng, 0, SERVERS);
-  const revoked = await api.call(via(), Auth.method.userRevokeRole, { name: "app", role: "app" }, BOUNDS);
-  const end = revoked.ok ? 0 : Math.max(...stage.plan.troubles.map((trouble) => trouble.at + trouble.forMs)) + 5000;
+  const begun = await toggle(stage, via(), true);
+  const end = begun.ok ? 0 : Math.max(...stage.plan.troubles.map((trouble) => trouble.at + trouble.forMs)) + 5000;
   await api.sleep(forMs);
-  while (!(await api.call(via(), Auth.method.userGrantRole, { user: "app", role: "app" }, BOUNDS)).ok || stage.now < end) {
+  while (!(await toggle(stage, via(), false)).ok || stage.now < end) {
     await api.sleep(BOUNDS.deadlineMs);
   }
 }

@@ -19,6 +19,8 @@ import { Network } from "./network.ts";
 
 /** Few, so that the trouble `evict` needs few calls. */
 export const SESSIONS_MAX = 40;
+/** For the trouble `full`. Without a backlog, the programs fill less than half of it. */
+const SMALL_QUOTA_BYTES = 256 * 1024;
 
 export class Stage {
   readonly prng: Prng;
@@ -56,7 +58,7 @@ export class Stage {
       observers: [this.trace, this.observer()],
       isOutsider: () => true,
       isRemoved: (index) => this.site.removed.has(index),
-      config: { auditLog: null },
+      config: { auditLog: null, ...(troubles.some(({ kind }) => kind === "full") && { quotaBytes: SMALL_QUOTA_BYTES }) },
     });
     this.site = new Site(this.cluster, scenario, { runbooks: [], beginMs: 1, probe: "/readyz" }, splitPrng(this.prng));
     this.history = new History(this.cluster);
@@ -70,8 +72,9 @@ export class Stage {
     return this.cluster.engine.now / MICROS_A_MILLI;
   }
 
+  /** A full store does not count, because the clients must end that trouble themselves. */
   get troublesEndAt(): number {
-    return Math.max(...this.troubles.map(({ at, forMs }) => at + forMs));
+    return Math.max(...this.troubles.filter(({ kind }) => kind !== "full").map(({ at, forMs }) => at + forMs));
   }
 
   /** A higher number each time. */
