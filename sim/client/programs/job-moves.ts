@@ -73,7 +73,7 @@ function judgeRelease(stage: Stage, step: Step, after: Place): void {
   const isAllowed = isAmong(after, allowed);
   const [end] = ends;
   if (end?.kind === "gave up" && ends.length === 1) {
-    const hasReason = after.state !== "failed" || after.error === end.reason || wasLost;
+    const hasReason = after.state !== "failed" || wasLost || isKeptAs(stage, end.reason, after.error ?? "");
     stage.demand("a job that gives up is kept as failed at once", isAllowed && hasReason, `${text}, with "${after.error}"`);
   }
   if (allowed.every(({ tries }) => tries < before.tries)) {
@@ -83,6 +83,12 @@ function judgeRelease(stage: Stage, step: Step, after: Place): void {
   cluster.tally.add("job given out again", Number(!isHeld));
   cluster.tally.add("job blamed for a lost claim", Number(!isHeld && after.tries === before.tries));
   cluster.tally.add("job handed back", Number(isHandedBack && isAmong(after, [handedBack(before)])));
+}
+
+/** A store without room may keep only the start of an error. */
+function isKeptAs({ troubles }: Stage, reason: string, error: string): boolean {
+  const mayCut = troubles.some(({ kind }) => kind === "full" || kind === "alarm");
+  return error === reason || (mayCut && error !== "" && reason.startsWith(error));
 }
 
 function judgeCompletion(stage: Stage, { id, revision, before, text }: Step): void {

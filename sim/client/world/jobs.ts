@@ -125,6 +125,6 @@ function idOf(key: string): string {
 
 function placeOf(entry: Stored): readonly Place[] {
   const states = STATES.filter((state) => entry.key.startsWith(`${QUEUE}/${state}/`));
-  const [, tries, lost = 0, error] = /^(\d+)(?:,(\d+))?(?:,\d+ (.*))?$/s.exec(entry.value) ?? [];
+  const [, tries, lost = 0, error] = /^(\d+)(?:,(\d+))?(?:,\d+)?(?: (.*))?$/s.exec(entry.value) ?? [];
   return states.map((state) => ({ ...entry, state, id: idOf(entry.key), tries: Number(tries), lost: Number(lost), error }));
 }
