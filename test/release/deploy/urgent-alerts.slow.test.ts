@@ -9,7 +9,7 @@ import { laxAccess } from "../../../src/api/operator/differences.ts";
 import type { ServerRow } from "../../../src/api/operator/gather.ts";
 import { type Init, paxos, refusing, row, silent } from "../../../src/api/operator/testing/answers.ts";
 import { explain, type Problem } from "../../../src/api/operator/verdict.ts";
-import { textOf } from "../../../src/main/http/metrics/exposition.ts";
+import { textOf } from "../../../src/main/http/metrics/text-format.ts";
 import { verdictMetrics } from "../../../src/main/http/metrics/verdict-metrics.ts";
 import { withCluster } from "../../support/cluster.ts";
 import { askHttp } from "../../support/http-ask.ts";

@@ -1,8 +1,8 @@
 /** The corners of the text format that a real server rarely shows. Promtool checks a whole page in test/server/cluster/meters.slow.test.ts. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { textOf } from "./exposition.ts";
 import { gauge } from "./family.ts";
+import { textOf } from "./text-format.ts";
 
 test("help and labels are escaped, and infinity has a sign", () => {
   const text = 'a "b"\\\nc';
