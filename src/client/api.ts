@@ -269,6 +269,11 @@ export interface Store<V> {
    * await db.as(json<{ to: string }>()).queue("mails").add({ to: "ada" });
    */
   queue(name: string): Queue<V>;
+  /**
+   * The sorted names of this view's queues that have a job or a worker. It skips over their backlogs, but reads the name of every other
+   * key, so call it on a namespace if the store is large. `timeoutMs` bounds each of its requests.
+   */
+  queues(options?: RequestOptions): Promise<string[]>;
 
   // Things held while this process lives
   /**
@@ -454,6 +459,8 @@ export interface Queue<V> {
    */
   work(handler: (job: Job<V>) => unknown, options?: WorkOptions): Promise<void>;
   count(options?: RequestOptions): Promise<JobCounts>;
+  /** `count` and more, all at one revision. A queue that was never used gives zeros. */
+  status(options?: RequestOptions): Promise<QueueStatus>;
   /** The jobs that have no try left or gave up, oldest first. `after` takes an id. They stay until `retry` or `discard`. */
   failed(options?: Pick<ListOptions, "limit" | "reverse" | "after" | keyof RequestOptions>): Pages<FailedJob<V>>;
   /** Puts a failed job back in its first place, with all of its tries. False if there is no such failed job. */
@@ -523,6 +530,14 @@ export interface JobCounts {
   readonly waiting: number;
   readonly running: number;
   readonly failed: number;
+}
+export interface QueueStatus extends JobCounts {
+  /** The waiting jobs that a worker may take now, by this client's clock. */
+  readonly due: number;
+  /** The calls of `work`, in all processes. One whose process has died counts until its `ttlSeconds` are over. */
+  readonly workers: number;
+  /** When the oldest due job became due. For a job that was retried, rescued or handed back, that is when it was first due. */
+  readonly oldestDueAt: Date | undefined;
 }
 
 // ─── Metrics ─────────────────────────────────────────────────────────────────────────────────────────────────────────

@@ -10,6 +10,7 @@ import { elect, judgeRenewal, leaders, lock, lockAndWork } from "./locks.ts";
 import { workAlone } from "./lone-worker.ts";
 import { live } from "./maps.ts";
 import { produce } from "./producers.ts";
+import { findQueues, readQueueStatus } from "./queue-status.ts";
 import { takeFirst } from "./ranges.ts";
 import { earlier, get, list, listAfter, status } from "./readers.ts";
 import { countJobs, discardAny, moveAll, tendFailed } from "./tending.ts";
@@ -39,7 +40,7 @@ const PROGRAMS: readonly Program[] = [
 const JOB_PROGRAMS: readonly Program[] = [
   [produce],
   [workAWhile],
-  [tendFailed, tendFailed, countJobs, discardAny, discardAny, moveAll],
+  [tendFailed, tendFailed, countJobs, discardAny, discardAny, moveAll, readQueueStatus, findQueues],
   [workAlone, writeGuarded],
   [takeFirst, takeFirst, listAfter, commitWithTtl],
 ];

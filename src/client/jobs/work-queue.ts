@@ -9,8 +9,9 @@ import { createdAt } from "../wire/compares.ts";
 import { KV } from "../wire/etcd.ts";
 import { asBuffer } from "../wire/keys.ts";
 import { newJob, queueScopes } from "./adding.ts";
-import { FAILED, placeOf, placesOf, RUNNING, type StoredPlace, VALUES, WAITING } from "./layout.ts";
+import { FAILED, placeOf, placesOf, type StoredPlace, VALUES, WAITING } from "./layout.ts";
 import { discard, retry } from "./moves.ts";
+import { readStatus } from "./status.ts";
 import { moveAll, moveOne } from "./tending.ts";
 import { work } from "./worker.ts";
 
@@ -47,10 +48,12 @@ export class WorkQueue<V> implements Api.Queue<V> {
   }
 
   async count(options: Api.RequestOptions = {}): Promise<Api.JobCounts> {
-    const success = [WAITING, RUNNING, FAILED].map((prefix) => ({ requestRange: { ...this.#scope.span({ prefix }), countOnly: true } }));
-    const { responses } = await this.#scope.core.caller.read(KV.txn, { success }, checked(REQUEST, options));
-    const [waiting = 0, running = 0, failed = 0] = responses.map(({ responseRange }) => responseRange?.count);
+    const { waiting, running, failed } = await this.status(options);
     return { waiting, running, failed };
+  }
+
+  async status(options: Api.RequestOptions = {}): Promise<Api.QueueStatus> {
+    return await readStatus(this.#scope, checked(REQUEST, options));
   }
 
   failed(options: Pick<Api.ListOptions, "limit" | "reverse" | "after" | keyof Api.RequestOptions> = {}): Api.Pages<Api.FailedJob<V>> {

@@ -9,6 +9,7 @@ import { announce } from "../hold/announcement.ts";
 import { elect, followLeaders, readLeader } from "../hold/election.ts";
 import { grantLease } from "../hold/lease.ts";
 import { lock, tryLock, withLock } from "../hold/lock.ts";
+import { findQueues } from "../jobs/status.ts";
 import { WorkQueue } from "../jobs/work-queue.ts";
 import { stoppable } from "../loop.ts";
 import { despiteSlowStart, Patience } from "../outlast.ts";
@@ -153,6 +154,10 @@ export class View<V> implements Api.Store<V> {
 
   queue(name: string): Api.Queue<V> {
     return new WorkQueue(this.#scope, name);
+  }
+
+  async queues(options: Api.RequestOptions = {}): Promise<string[]> {
+    return await findQueues(this.#scope, [this.#scope.span(ALL)], checked(REQUEST, options));
   }
 
   async announce(key: Api.Key, value: V, options: Api.HoldOptions = {}): Promise<Api.Announcement<V>> {
