@@ -1,3 +1,5 @@
+import type { Caller } from "../client/calls/caller.ts";
+import { StoreClient } from "../client/client.ts";
 import { readContexts } from "../connect/contexts.ts";
 import { EXIT } from "../terminal/errors.ts";
 import { type Flags, oneOf } from "../terminal/flags.ts";
@@ -5,6 +7,7 @@ import { print } from "../terminal/output/print.ts";
 import { allFlags, type Command, commandsOf, formatsOf, type Job } from "./frame/command.ts";
 import { findCommand, leadingFlags, parseWords, syntaxOf } from "./frame/parse.ts";
 import { readLevel } from "./keys/browse.ts";
+import { queuesUnder } from "./queue/find.ts";
 
 const KEYS_MAX = 500;
 /** The shell is frozen while it waits. */
@@ -97,6 +100,9 @@ async function candidates(job: Job, before: readonly string[], typed: string): P
   }
   const input = parseWords({ path, flags }, words);
   const name = Object.keys(target.args ?? {})[input.args.length]?.slice(1, -1) ?? "";
+  if (name.startsWith("queue")) {
+    return await queuesFor(job, input.flags, typed);
+  }
   return ["key", "range_end", "prefix"].includes(name) ? await keysFor(job, input.flags, typed) : valuesFor(name);
 }
 
@@ -108,10 +114,18 @@ function valuesFor(name: string): readonly string[] | "files" {
   return /file|dir|command|^url$/.test(name) ? "files" : name.includes("|") ? name.split("|") : [];
 }
 
-async function keysFor({ program, dial }: Job, flags: Flags, prefix: string): Promise<readonly string[]> {
+async function keysFor(job: Job, flags: Flags, prefix: string): Promise<readonly string[]> {
+  return [...(await readLevel(await callerOf(job, flags), prefix, { enough: KEYS_MAX })).keys()];
+}
+
+async function queuesFor(job: Job, flags: Flags, prefix: string): Promise<readonly string[]> {
+  const caller = await callerOf(job, flags);
+  return await queuesUnder(new StoreClient(caller), prefix, { signal: AbortSignal.timeout(caller.settings.timeoutMs) });
+}
+
+async function callerOf({ program, dial }: Job, flags: Flags): Promise<Caller> {
   const options = await program.connection({ commandTimeout: TIMEOUT, ...flags });
-  const caller = dial({ ...options, waitForStartMs: 0 });
-  return [...(await readLevel(caller, prefix, { enough: KEYS_MAX })).keys()];
+  return dial({ ...options, waitForStartMs: 0 });
 }
 
 /** Splits at spaces and removes quotes and backslashes, without expanding anything. `last` is the word at the cursor. */

@@ -60,7 +60,11 @@ export type Command =
   | (Words & { readonly needs?: "servers"; readonly run: (job: Job) => Outcome });
 
 /** A word that needs a second one, such as `lease`. */
-export type Group = Pick<Command, "name" | "alias" | "summary" | "notes"> & { readonly commands: readonly Command[] };
+export type Group = Pick<Command, "name" | "alias" | "summary" | "notes"> & {
+  readonly commands: readonly Command[];
+  /** The second word, if the user gives none. Without this, the group prints its help. */
+  readonly byDefault?: string;
+};
 
 /** Commands under their headings in --help. */
 export type Sections = Readonly<Record<string, ReadonlyArray<Command | Group>>>;

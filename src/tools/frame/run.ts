@@ -77,6 +77,9 @@ async function run(program: Program, words: readonly string[], onRun: (path: str
     return EXIT.ok;
   }
   if ("commands" in target) {
+    if (target.byDefault !== undefined) {
+      return await run(program, [...words, target.byDefault], onRun);
+    }
     process.stderr.write(renderHelp(program, found));
     return EXIT.badArguments;
   }

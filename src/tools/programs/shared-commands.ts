@@ -20,6 +20,7 @@ import { lease } from "../lease.ts";
 import { elect, lock } from "../lock.ts";
 import { moveLeader } from "../member/etcdctl-member.ts";
 import { makeMirror } from "../mirror/make-mirror.ts";
+import { queue } from "../queue/command.ts";
 import { revert } from "../revert/revert.ts";
 import { snapshot } from "../snapshot/save.ts";
 
@@ -37,7 +38,7 @@ const version: Command = {
 
 /** Each program puts these lists under its headings, beside commands of its own. */
 export const COMMANDS = {
-  use: [get, put, del, watch, txn, lease, lock, elect],
+  use: [get, put, del, watch, txn, lease, lock, elect, queue],
   browse: [ls, tree, history, diff, revert, edit, exportKeys, importKeys],
   operate: [endpoint, moveLeader, alarm, compaction, defrag, snapshot, fence, makeMirror, compare, auth, user, role],
   test: [bench, check],

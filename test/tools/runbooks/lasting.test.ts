@@ -11,6 +11,7 @@ import { LASTING } from "./lasting.ts";
 const OTHERS = `
   server, down, get, put, del, txn, ls, tree, history, diff, revert, edit, export, import, status, du, console, config show
   lease grant, lease revoke, lease timetolive, lease list
+  queue status, queue failed, queue retry, queue discard
   member list, member add, member remove, member promote, member replace, member update, handover, move-leader, upgrade finish
   migrate, backup, restore, recover, snapshot save, snapshot restore, snapshot status, hashkv, fence, compare
   archive list, archive changes, archive verify, archive extract, archive revert

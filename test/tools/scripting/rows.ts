@@ -35,6 +35,8 @@ const MADE = { check: 'test -n "$(find out/d -name synod-format)"', writesFile: 
 const NEW_SERVER = "--to out/d --address 127.0.0.1:1";
 const CONTEXT = { before: "synod context add a --endpoints localhost:1", isLocal: true } as const;
 const ARCHIVE = '"$SHARED"/archive';
+const JOB = "1700000000000000-a";
+const FAILED_JOB = { before: `synod put q$N/values/${JOB} "$V"; synod put q$N/failed/${JOB} "5 no paper"` };
 const OF_CLUSTER = { isTriedElsewhere: "its real work needs several servers; it writes no file, and starts no program" };
 
 export const ROWS: Readonly<Record<string, Row>> = {
@@ -59,6 +61,10 @@ export const ROWS: Readonly<Record<string, Row>> = {
   "lease keep-alive": { words: "$LEASE", runsOn: /TTL/ },
   lock: { words: "$N", runsOn: /x\//, stopsCleanly: true },
   elect: { words: '$N "$V"', runsOn: /caf/, stopsCleanly: true },
+  "queue status": { ...FAILED_JOB, words: "q$N", check: printed("q$N") },
+  "queue failed": { ...FAILED_JOB, words: "q$N", check: ESCAPED },
+  "queue retry": { ...FAILED_JOB, words: `q$N ${JOB}`, check: holds("0", `q$N/waiting/now/${JOB}`) },
+  "queue discard": { ...FAILED_JOB, words: `q$N ${JOB}`, check: holds("", `q$N/values/${JOB}`) },
   ls: { words: '"$P"', check: printed("k") },
   tree: { words: '"$P"', check: ESCAPED },
   history: { words: K, check: ESCAPED },
