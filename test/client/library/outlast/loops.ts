@@ -20,6 +20,8 @@ export type Cell = {
   readonly other: Store<string>;
   /** For the call that starts the loop. */
   readonly options: RequestOptions;
+  /** Whether the state ends with a restore. */
+  readonly isRestored: boolean;
   /** Whether the store comes back without what the loop has written. */
   readonly forgets: boolean;
 };
@@ -144,11 +146,19 @@ export const LOOPS: readonly Loop[] = [
   },
   {
     title: "watch",
-    start({ db, events, other }) {
+    start({ db, events, other, isRestored }) {
       const reader = new Reader(db.watch({ prefix: NAME }));
+      let hasEnded = false;
+      void Promise.allSettled([reader.ended]).then(() => {
+        hasEnded = true;
+      });
       const hasRead = (): boolean => events.some((event) => event.kind === "request" && event.error === undefined);
       const goesOn = async (): Promise<void> => {
         await put(other, `${NAME}/key`, "new");
+        // A restored etcd repeats revisions, and a quiet watch cannot tell which of them it has missed.
+        while (isRestored && reader.items.length === 0 && !hasEnded) {
+          await put(other, `${NAME}/key`, "new");
+        }
         await reader.sees("the put", ({ value }) => value === "new");
       };
       return { result: reader.ended, started: () => eventually("its first read", hasRead), goesOn };

@@ -8,7 +8,7 @@ import { ONLY_IN_FULL } from "../../../../src/base/testing/run-settings.ts";
 import { type Client, type ClientEvent, connect, type RequestOptions, type StoreError } from "../../../../src/client/index.ts";
 import { buildOf, LAST_RELEASE } from "../../../support/release.ts";
 import { KINDS, lacks, type Servers, withServers } from "../../../support/stores.ts";
-import { PATIENCE_MS, pause, within } from "../../../support/wait.ts";
+import { PATIENCE_MS, pause, until, within } from "../../../support/wait.ts";
 import { patient } from "../faults/cast.ts";
 import { LOOPS, type Loop, type Run } from "./loops.ts";
 import { RENEWED_CERTIFICATE, SLOW, STATES, type State } from "./states.ts";
@@ -81,7 +81,7 @@ async function playEarly(loop: Loop, { state, cues, troubled, waiting, start }: 
     if (loop.title !== "watch" || state.restores === undefined) {
       throw error;
     }
-    await assert.rejects(run.result, { code: "compacted" }); // it cannot yield every change, and has to say so
+    await assert.rejects(within("the watch to throw", run.result), { code: "compacted" }); // it cannot yield every change, and has to say so
   }
 }
 
@@ -155,7 +155,13 @@ async function playState(t: TestContext, state: State, servers: Servers): Promis
     const timeouts = { timeoutMs: PATIENCE_MS, dialTimeoutMs: PATIENCE_MS, silenceMs: 2000 };
     await using db = connect(play.endpoint ?? relay.endpoint, { ...timeouts, ...state.access, ...play.client, observe });
     const forgets = state.restores === "nothing of the loops";
-    const cell = { db: db.namespace(namespace), other: other.namespace(namespace), events, forgets };
+    const cell = {
+      db: db.namespace(namespace),
+      other: other.namespace(namespace),
+      events,
+      isRestored: state.restores !== undefined,
+      forgets,
+    };
     const start: Scene["start"] = (loop, options) => loop.start({ ...cell, options });
     const waiting = state.warning === undefined ? troubled.promise : warned.promise;
     await row.play({ state, cues, db, troubled: troubled.promise, waiting, start });
@@ -175,6 +181,7 @@ async function playState(t: TestContext, state: State, servers: Servers): Promis
     await Promise.all(cells.map(({ cues }) => cues.hasMet.promise));
     await pause(LINGER_MS);
     await play.end?.();
+    await until("the other client to be back", () => other.revision());
   } finally {
     begun.resolve();
     over.resolve();
