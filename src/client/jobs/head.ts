@@ -1,173 +1,212 @@
 /**
- * A copy of the first jobs of a waiting folder, which a watch keeps current. A worker chooses from it without a read. It may be behind,
- * which costs only a claim that fails.
+ * A copy of the first jobs of a waiting folder, from which a worker chooses. It may be behind, which costs only a claim that fails, or
+ * a job's turn.
  *
- * A store counts all keys of a range however few it returns, and walks over the deleted ones until it is compacted. So the copy is
- * filled a page at a time, only forwards, and the watch covers only what was read.
+ * While few jobs are due, a watch keeps the copy current, so an idle worker reads nothing. During a backlog, that watch would tell each
+ * worker of all the others' jobs. So there is none then, and the worker calls `refresh` when it needs more.
+ *
+ * etcd counts all keys of a range however few it returns, and walks over the deleted ones until it is compacted. So most reads begin at
+ * the first job that is known, and end a few pages behind it.
  */
+import { partitionPoint } from "../../base/arrays.ts";
 import { assert } from "../../base/assert.ts";
 import { hasCode } from "../checks.ts";
 import type { Patience } from "../outlast.ts";
 import { runtime } from "../runtime.ts";
 import type { Scope } from "../scope.ts";
-import { EVENT_TYPE, type Event, type KeyValue, KV, type RangeResponse } from "../wire/etcd.ts";
-import { FIRST_KEY, prefixSpan, type Span } from "../wire/keys.ts";
-import { lotOf, placeOf, type StoredPlace, turnAtUs } from "./layout.ts";
+import { NEVER, waitFor } from "../waiting.ts";
+import { EVENT_TYPE, type Event, type KeyValue, KV, type ResponseHeader } from "../wire/etcd.ts";
+import { FIRST_KEY, type Span } from "../wire/keys.ts";
+import { lotOf, placeOf, type StoredPlace, timeText, turnAtUs } from "./layout.ts";
 
-/** A job in the copy. `heardAt` is on the steady clock. */
+/** A job in the copy. `heardAt` is on the steady clock, and long ago for a job of a backlog. */
 export type Candidate = { readonly place: StoredPlace; readonly turnAtUs: number; readonly lot: number; readonly heardAt: number };
 
-export type HeadEvents = {
-  /** The copy has changed. */
+export type HeadContext = {
+  readonly patience: Patience;
+  readonly signal: AbortSignal;
   onChanged(): void;
-  /** The store has deleted the place of this job. */
-  onLeft(id: string): void;
   onStray(key: Uint8Array): void;
   /** The copy has missed changes, as after a restore. */
   onGap(): void;
 };
 
-/** The copy gets another page when it has less than half of one, and is cut when it has more than two. */
-const PAGE_JOBS = 1024;
+export const PAGE_JOBS = 1024;
+/** A watched copy has at least so many jobs, if the folder has. If they are all due, that is a backlog. */
+const BACKLOG_JOBS = PAGE_JOBS / 2;
+const REACH_PAGES = 4;
 
 export class Head {
   /** In the order of their keys. */
   readonly jobs: Candidate[] = [];
   private readonly scope: Scope<unknown>;
+  private readonly name: string;
   private readonly folder: Required<Span>;
-  private readonly events: HeadEvents;
+  private readonly context: HeadContext;
   /** The copy has the jobs below this key. */
   private end: Uint8Array;
-  /** The next page is looked for only below this key. */
+  /** A read ends at this key, unless too few jobs lie before it. */
   private reach: Uint8Array;
+  private isTooWide = false;
+  /** Set during a backlog. */
+  private endBacklog: (() => void) | undefined;
 
-  constructor(scope: Scope<unknown>, folder: string, events: HeadEvents) {
+  constructor(scope: Scope<unknown>, name: string, context: HeadContext) {
     this.scope = scope;
-    this.folder = scope.span({ prefix: folder });
-    this.events = events;
+    this.name = name;
+    this.folder = scope.span({ prefix: name });
+    this.context = context;
     this.end = this.folder.key;
     this.reach = this.folder.rangeEnd;
   }
 
-  /** Keeps the copy current. Rejects at an abort, or with a failure that will not pass. */
-  async follow(patience: Patience, signal: AbortSignal): Promise<never> {
-    for (;;) {
-      await this.followFromStart(patience, signal).catch((error: unknown) => hasCode(error, "compacted") || Promise.reject(error));
-      this.jobs.length = 0;
-      this.end = this.folder.key;
-      this.reach = this.folder.rangeEnd;
-      this.events.onGap();
+  get hasBacklog(): boolean {
+    return this.endBacklog !== undefined;
+  }
+
+  /** Rejects at the abort, or with a failure that will not pass. */
+  async follow(): Promise<never> {
+    for (const { signal } = this.context; ; this.cutAt(0, this.folder.key)) {
+      try {
+        await this.watchUntilBacklog();
+        await waitFor({ endsAt: NEVER, signal }, (wake) => {
+          this.endBacklog = wake;
+          this.context.onChanged();
+        });
+      } catch (error) {
+        if (!hasCode(error, "compacted")) {
+          throw error;
+        }
+        this.context.onGap();
+      }
+    }
+  }
+
+  /** Reads the first `count` jobs of a backlog anew. Only a `sweep` finds those that have arrived before the first of the copy. */
+  async refresh(count: number, sweep: boolean): Promise<void> {
+    const { endBacklog } = this;
+    assert(endBacklog !== undefined, "only a copy without a watch is refreshed");
+    const [first] = this.jobs;
+    this.cutAt(0, sweep ? this.folder.key : first === undefined ? this.end : this.scope.key(first.place.name));
+    await this.fill(count);
+    if (!this.hasDue(count)) {
+      this.endBacklog = undefined;
+      endBacklog();
     }
   }
 
   /** Drops a place that the store is known to have no more. */
   forget({ name, revision }: StoredPlace): void {
-    const at = this.indexOf(name);
-    const { place } = this.jobs[at] ?? {};
-    if (place?.name === name && place.revision === revision) {
-      this.remove(at);
-    }
-  }
-
-  private get isShort(): boolean {
-    return this.jobs.length < PAGE_JOBS / 2 && Buffer.compare(this.end, this.folder.rangeEnd) < 0;
+    this.remove(name, revision);
   }
 
   /** Each watch goes on where the last one ended. It may repeat changes that a newer page shows already, and ends at the same state. */
-  private async followFromStart(patience: Patience, signal: AbortSignal): Promise<never> {
-    const { header } = await this.readPage(patience, signal);
-    const options = { signal, isBackground: true, clusterId: header.clusterId };
+  private async watchUntilBacklog(): Promise<void> {
+    const header = await this.readPage(PAGE_JOBS);
+    const options = { signal: this.context.signal, isBackground: true, clusterId: header.clusterId };
     for (let { revision } = header; ;) {
-      while (this.isShort) {
-        await this.readPage(patience, signal);
+      await this.fill(BACKLOG_JOBS, PAGE_JOBS);
+      if (this.hasDue(BACKLOG_JOBS)) {
+        return;
       }
+      this.context.onChanged();
       const request = { key: this.folder.key, rangeEnd: this.end, startRevision: revision + 1 };
       for await (const { events } of this.scope.core.watches.from(request, options)) {
         this.apply(events);
         revision = events.at(-1)?.kv.modRevision ?? revision;
-        if (this.cutIfLong() || this.isShort) {
+        if (this.cutIfLong() || this.lacks(BACKLOG_JOBS) || this.hasDue(BACKLOG_JOBS)) {
           break;
         }
       }
     }
   }
 
-  private async readPage(patience: Patience, signal: AbortSignal): Promise<RangeResponse> {
-    const request = { key: this.end, rangeEnd: this.reach, limit: PAGE_JOBS };
-    assert(Buffer.compare(request.key, request.rangeEnd) < 0, "a page lies behind the copy");
-    const page = await patience.insist(() => this.scope.core.caller.read(KV.range, request, { signal }), signal);
-    const [first, last] = [page.kvs[0], page.kvs.at(-1)];
-    for (const pair of page.kvs) {
-      this.put(pair);
-    }
-    if (page.more && first !== undefined && last !== undefined) {
-      this.end = Buffer.concat([last.key, FIRST_KEY]);
-      this.reach = this.reachAfter(first.key, last.key);
-    } else {
-      this.end = request.rangeEnd;
-      this.reach = this.folder.rangeEnd;
-    }
-    this.events.onChanged();
-    return page;
+  private hasDue(count: number): boolean {
+    const job = this.jobs[count - 1];
+    return job !== undefined && (job.place.dueAtUs ?? 0) <= runtime.wallMs() * 1000;
   }
 
-  /** Keys are decimal times. Those that share one digit less than a page's keys do make some ten to a hundred pages. */
-  private reachAfter(first: Uint8Array, last: Uint8Array): Uint8Array {
-    const shared = last.findIndex((byte, at) => byte !== first[at]);
-    return prefixSpan(last.subarray(0, Math.max(this.folder.key.length, shared - 1))).rangeEnd;
+  /** Whether the copy has fewer jobs than that, and the folder may have more. */
+  private lacks(count: number): boolean {
+    return this.jobs.length < count && Buffer.compare(this.end, this.folder.rangeEnd) < 0;
+  }
+
+  private async fill(count: number, pageJobs = count): Promise<void> {
+    while (this.lacks(count)) {
+      await this.readPage(pageJobs);
+    }
+  }
+
+  /** After a read that had too many keys to count, one takes a whole page. Its times tell how far the next reads have to reach. */
+  private async readPage(count: number): Promise<ResponseHeader> {
+    const { scope, end, folder, jobs } = this;
+    const { patience, signal } = this.context;
+    const reach = Buffer.compare(end, this.reach) < 0 ? this.reach : folder.rangeEnd;
+    const request = { key: end, rangeEnd: reach, limit: this.isTooWide ? PAGE_JOBS : count };
+    const page = await patience.insist(() => scope.core.caller.read(KV.range, request, { signal }), signal);
+    const before = jobs.length;
+    for (const pair of page.kvs) {
+      this.put(pair, page.more || this.hasBacklog ? -NEVER : runtime.steadyMs());
+    }
+    const lastKey = page.more ? page.kvs.at(-1)?.key : undefined;
+    this.end = lastKey === undefined ? reach : Buffer.concat([lastKey, FIRST_KEY]);
+    const [first = 0, last = 0] = [jobs[before]?.turnAtUs, jobs.at(-1)?.turnAtUs];
+    const isWide = page.count > 2 * REACH_PAGES * PAGE_JOBS;
+    this.isTooWide = isWide && request.limit < PAGE_JOBS;
+    this.reach = isWide && !this.isTooWide ? scope.key(this.name + timeText(first + REACH_PAGES * (last - first) + 1)) : reach;
+    return page.header;
   }
 
   private cutIfLong(): boolean {
-    const firstCut = this.jobs.length > 2 * PAGE_JOBS ? this.jobs.splice(PAGE_JOBS)[0] : undefined;
+    const firstCut = this.jobs.length > 2 * PAGE_JOBS ? this.jobs[PAGE_JOBS] : undefined;
     if (firstCut !== undefined) {
-      this.end = this.scope.key(firstCut.place.name);
+      this.cutAt(PAGE_JOBS, this.scope.key(firstCut.place.name));
     }
     return firstCut !== undefined;
   }
 
-  private apply(events: readonly Event[]): void {
-    for (const { type, kv } of events) {
-      const name = this.scope.nameOf(kv.key);
-      const at = this.indexOf(name);
-      const { place } = this.jobs[at] ?? {};
-      if (place?.name === name) {
-        this.remove(at);
-        this.events.onLeft(place.id);
-      }
-      if (type === EVENT_TYPE.put) {
-        this.put(kv);
-      }
-    }
-    this.events.onChanged();
+  private cutAt(length: number, end: Uint8Array): void {
+    this.jobs.length = length;
+    this.end = end;
   }
 
-  private put(pair: KeyValue): void {
+  private apply(events: readonly Event[]): void {
+    for (const { type, kv } of events) {
+      this.remove(this.scope.nameOf(kv.key), kv.modRevision);
+      if (type === EVENT_TYPE.put) {
+        this.put(kv, runtime.steadyMs());
+      }
+    }
+    this.context.onChanged();
+  }
+
+  private put(pair: KeyValue, heardAt: number): void {
     const place = placeOf(this.scope, pair);
     if (place === undefined) {
-      this.events.onStray(pair.key);
+      this.context.onStray(pair.key);
       return;
     }
     const at = this.indexOf(place.name);
-    assert(this.jobs[at]?.place.name !== place.name, "the copy has each key once");
-    this.jobs.splice(at, 0, { place, turnAtUs: turnAtUs(place), lot: lotOf(place.id), heardAt: runtime.steadyMs() });
-  }
-
-  /** Most jobs leave at the front, where V8 need not move the others. */
-  private remove(at: number): void {
-    void (at === 0 ? this.jobs.shift() : this.jobs.splice(at, 1));
-  }
-
-  /** Where that key stands, or would stand. */
-  private indexOf(name: string): number {
-    let [low, high] = [0, this.jobs.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.jobs[middle] as Candidate).place.name < name) {
-        low = middle + 1;
-      } else {
-        high = middle;
-      }
+    if (this.jobs[at]?.place.name !== place.name) {
+      this.jobs.splice(at, 0, { place, turnAtUs: turnAtUs(place), lot: lotOf(place.id), heardAt });
     }
-    return low;
+  }
+
+  /** Leaves a place that was written after `revision`. */
+  private remove(name: string, revision: number): void {
+    const at = this.indexOf(name);
+    const { place } = this.jobs[at] ?? {};
+    if (place?.name === name && place.revision <= revision) {
+      void (at === 0 ? this.jobs.shift() : this.jobs.splice(at, 1)); // at the front, V8 need not move the others
+    }
+  }
+
+  /** Where that key stands, or would stand. Jobs mostly leave at the front, and arrive at the end. */
+  private indexOf(name: string): number {
+    const { jobs } = this;
+    if (jobs[0]?.place.name === name) {
+      return 0;
+    }
+    return (jobs.at(-1)?.place.name ?? "") < name ? jobs.length : partitionPoint(jobs, ({ place }) => place.name < name);
   }
 }

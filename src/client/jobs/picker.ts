@@ -3,13 +3,12 @@
  *
  * Workers that all went for the first job would mostly fail. Two rules keep them apart, without a write:
  * - A new job wakes the workers one after the other (`Roster.pauseMsFor`).
- * - While others take jobs as fast as a claim travels, a worker chooses among so many more of the first jobs.
+ * - A worker that loses one claim after another chooses among ever more of the first jobs.
  */
-import type { Patience } from "../outlast.ts";
 import { runtime } from "../runtime.ts";
 import type { Scope } from "../scope.ts";
 import { NEVER } from "../waiting.ts";
-import { type Candidate, Head, type HeadEvents } from "./head.ts";
+import { type Candidate, Head, type HeadContext, PAGE_JOBS } from "./head.ts";
 import { LATER, NOW, type StoredPlace } from "./layout.ts";
 import { runsAlone } from "./moves.ts";
 import type { Roster } from "./roster.ts";
@@ -24,32 +23,60 @@ export type Capacity = {
   isOwn(id: string): boolean;
 };
 
-/** The jobs to choose from, for each that others take during a round trip. With 2, about three claims in four succeed. */
-const SPREAD = 2;
+/** At most, a worker chooses among this many jobs for each that all workers may claim at once. */
+const SPREAD_MAX = 2;
+/** Each collision after the first multiplies the jobs to choose from. */
+const SPREAD_STEP = 8;
+const COLLISIONS_MAX = 5;
+/** One collision is forgotten after this time without any, or on a slow link after so many writes. */
+const CALM = { ms: 1000, writes: 10 };
+/** The copy of a backlog is good for this long. Where others take from it too, it is good for so many writes. */
+const FRESH = { ms: 1000, writes: 4 };
+/** The sweeps of all workers together take about this share of the store's time. */
+const SWEEP_SHARE = 1 / 20;
 
+/** All times are on the steady clock. */
 export class Picker {
   private readonly roster: Roster;
   private readonly ready: Head;
   private readonly delayed: Head;
-  /** The jobs that others have taken. Each fades with its age in round trips, so the sum is about those of one round trip. */
-  private taken = { count: 0, at: 0 };
-  private chosen = new Map<string, StoredPlace>();
+  private collisions = { count: 0, at: 0 };
+  /** The last refresh, and the claims that were judged since. */
+  private fresh = { at: runtime.steadyMs(), won: 0, lost: 0 };
+  private sweepAt = 0;
 
-  constructor(scope: Scope<unknown>, roster: Roster, events: Omit<HeadEvents, "onLeft">) {
-    const onLeft = (id: string): void => void this.countTaken(this.chosen.has(id) ? 0 : 1);
+  constructor(scope: Scope<unknown>, roster: Roster, context: HeadContext) {
     this.roster = roster;
-    this.ready = new Head(scope, NOW, { ...events, onLeft });
-    this.delayed = new Head(scope, LATER, { ...events, onLeft });
+    this.ready = new Head(scope, NOW, context);
+    this.delayed = new Head(scope, LATER, context);
   }
 
   /** See `Head.follow`. */
-  follow(patience: Patience, signal: AbortSignal): Promise<never> {
-    return Promise.race([this.ready.follow(patience, signal), this.delayed.follow(patience, signal)]);
+  follow(): Promise<never> {
+    return Promise.race([this.ready.follow(), this.delayed.follow()]);
+  }
+
+  /** Whether the copy of a backlog is too old or too short to choose so many jobs. One that was just read is always good. */
+  isStale(seats: number): boolean {
+    const { roster, fresh } = this;
+    const ageMsMax = roster.size === 1 || fresh.won === 0 ? FRESH.ms : FRESH.writes * roster.lastWriteMs;
+    const isOld = fresh.lost > 0 || runtime.steadyMs() - fresh.at > ageMsMax;
+    return this.backlogs.some(({ jobs }) => isOld || jobs.length < seats);
+  }
+
+  async refresh(seats: number): Promise<void> {
+    const begunAt = runtime.steadyMs();
+    const isSweep = begunAt >= this.sweepAt;
+    const count = Math.min(seats + this.spreadFor(seats) + 2 * this.fresh.won, PAGE_JOBS);
+    await Promise.all(this.backlogs.map((head) => head.refresh(count, isSweep)));
+    const at = runtime.steadyMs();
+    this.fresh = { at, won: 0, lost: 0 };
+    this.sweepAt = isSweep ? at + Math.max(FRESH.ms, ((at - begunAt) * this.roster.size) / SWEEP_SHARE) : this.sweepAt;
   }
 
   choose({ seats, isIdle, isOwn }: Capacity): Choice {
     const [nowUs, steadyMs] = [runtime.wallMs() * 1000, runtime.steadyMs()];
-    const spread = Math.floor(SPREAD * this.countTaken(0));
+    const spread = this.spreadFor(seats);
     const due: Candidate[] = [];
     let wanted = 0;
     let waitMs = NEVER;
@@ -73,14 +100,33 @@ export class Picker {
     }
     const count = Math.min(wanted, seats);
     const jobs = upToLoner(this.draw(due.slice(0, count + spread), count));
-    this.chosen = new Map(jobs.map((place) => [place.id, place])); // the two copies may each show a job
-    return { jobs: [...this.chosen.values()], waitMs };
+    return { jobs: [...new Map(jobs.map((place) => [place.id, place])).values()], waitMs }; // the two copies may each show a job
   }
 
-  /** The store has judged the claim of a chosen job. */
-  onJudged(job: StoredPlace, isWon: boolean): void {
-    (job.dueAtUs === undefined ? this.ready : this.delayed).forget(job);
-    this.countTaken(isWon ? 0 : 1);
+  /** The store has judged the claims of these jobs, and has made `won` of them. */
+  onJudged(jobs: readonly StoredPlace[], won: number): void {
+    for (const job of jobs) {
+      (job.dueAtUs === undefined ? this.ready : this.delayed).forget(job);
+    }
+    this.fresh.won += won;
+    this.fresh.lost += jobs.length - won;
+    if (won < jobs.length) {
+      this.collisions = { count: Math.min(this.recentCollisions + 1, COLLISIONS_MAX), at: runtime.steadyMs() };
+    }
+  }
+
+  private get backlogs(): readonly Head[] {
+    return [this.ready, this.delayed].filter(({ hasBacklog }) => hasBacklog);
+  }
+
+  private get recentCollisions(): number {
+    const { count, at } = this.collisions;
+    return Math.max(0, count - Math.floor((runtime.steadyMs() - at) / Math.max(CALM.ms, CALM.writes * this.roster.lastWriteMs)));
+  }
+
+  /** How many further jobs to choose from. One collision leaves the order as it is. */
+  private spreadFor(seats: number): number {
+    return seats * Math.min(SPREAD_STEP ** Math.max(0, this.recentCollisions - 1) - 1, SPREAD_MAX * (this.roster.size - 1));
   }
 
   /** The jobs that are due, in the order of their turn, and then the delayed ones that are not. */
@@ -103,13 +149,6 @@ export class Picker {
     const tickets = jobs.map(({ place, lot }, at) => ({ place, at, number: this.roster.rankFor(lot) === 0 ? 0 : runtime.random() }));
     const drawn = tickets.sort((a, b) => a.number - b.number).slice(0, count);
     return drawn.sort((a, b) => a.at - b.at).map(({ place }) => place);
-  }
-
-  private countTaken(more: number): number {
-    const { count, at } = this.taken;
-    const now = runtime.steadyMs();
-    this.taken = { count: count * Math.exp((at - now) / this.roster.lastWriteMs) + more, at: now };
-    return this.taken.count;
   }
 }
 

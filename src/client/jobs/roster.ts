@@ -10,10 +10,10 @@ const TURN = { ms: 50, roundTrips: 3 };
 const GOLDEN_RATIO = 0x9e3779b9;
 
 export class Roster {
-  /** How long this worker's last write took. It is never 0. */
-  lastWriteMs = 1;
+  size = 1;
+  /** How long this worker's last write took. */
+  lastWriteMs = 0;
   private fastestWriteMs = NEVER;
-  private size = 1;
   /** The workers whose names sort before ours. */
   private index = 0;
 
@@ -23,7 +23,7 @@ export class Roster {
   }
 
   onWritten(tookMs: number): void {
-    this.lastWriteMs = Math.max(1, tookMs);
+    this.lastWriteMs = tookMs;
     this.fastestWriteMs = Math.min(this.fastestWriteMs, tookMs);
   }
 

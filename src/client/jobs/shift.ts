@@ -28,8 +28,6 @@ export type Employer<V> = {
   onFatal(error: unknown): void;
 };
 
-type Plan = { readonly claims: readonly Move[]; readonly waitMs: number; readonly condition?: Compare | undefined };
-
 /** The pause before the next census, if one had to leave a job for later. */
 const CENSUS_AGAIN_MS = 1000;
 
@@ -53,7 +51,9 @@ export class Shift<V> {
     this.registration = registration;
     this.taking = linkedTo(employer.task.stop, lease.signal).signal;
     this.ledger = new Ledger(scope, name, employer.task);
-    this.picker = new Picker(scope, roster, { onChanged: () => this.wake(), onGap: () => this.planCensus(0), onStray: employer.onStray });
+    const { patience, onStray } = employer;
+    const [onChanged, onGap] = [() => this.wake(), () => this.planCensus(0)];
+    this.picker = new Picker(scope, roster, { patience, signal: this.taking, onChanged, onGap, onStray });
     employer.seats.onFreed = () => this.wake();
     // `close` must hand the jobs back before it revokes the lease.
     scope.core.leases.delete(lease);
@@ -75,7 +75,7 @@ export class Shift<V> {
           this.isStoreFull = true; // smaller steps may still fit
           continue;
         }
-        if (lease.signal.aborted || !this.employer.task.waitsOut(error)) {
+        if (!lease.signal.aborted && error !== taking.reason && !this.employer.task.waitsOut(error)) {
           this.onError(error);
           ledger.onSent(lease.signal.aborted ? [] : ends, []); // the other workers will find these jobs
         }
@@ -110,7 +110,7 @@ export class Shift<V> {
       this.limit = new Limit(limit, scope, running, roster);
       running.listeners.add(() => this.wake());
     }
-    this.picker.follow(patience, taking).catch((error: unknown) => this.onError(error));
+    this.picker.follow().catch((error: unknown) => this.onError(error));
   }
 
   private planCensus(inMs: number): void {
@@ -120,18 +120,25 @@ export class Shift<V> {
 
   /** Sends one request, or waits until there may be one to send. */
   private async step(ends: readonly Move[]): Promise<void> {
-    const { registration, taking } = this;
+    const { registration, picker, taking } = this;
+    const { seats } = this.employer;
     const needsCensus = !taking.aborted && (registration.isInDoubt || runtime.steadyMs() >= this.censusAt);
     if (needsCensus && ends.length === 0) {
       return await this.takeCensus({ signal: taking });
     }
     // Where claims are likely to be refused, they must not take the ends along.
     const mayClaim = !taking.aborted && !needsCensus && (ends.length === 0 || !(this.isStoreFull || this.limit !== undefined));
-    const plan = mayClaim ? this.plan(MOVES_MAX - ends.length) : { claims: [], waitMs: NEVER };
-    if (ends.length + plan.claims.length > 0) {
-      return await this.send(ends, plan);
+    const room = this.limit?.room() ?? { jobs: NEVER, waitMs: NEVER };
+    const count = mayClaim ? Math.min(seats.free, room.jobs, MOVES_MAX - ends.length) : 0;
+    if (count > 0 && picker.isStale(count)) {
+      return await picker.refresh(count);
     }
-    const endsAt = taking.aborted ? NEVER : Math.min(this.censusAt, runtime.steadyMs() + plan.waitMs);
+    const isOwn = (id: string): boolean => this.ledger.has(id);
+    const { jobs, waitMs } = count > 0 ? picker.choose({ seats: count, isIdle: seats.isIdle, isOwn }) : { ...room, jobs: [] };
+    if (ends.length + jobs.length > 0) {
+      return await this.send(ends, jobs, jobs.length > 0 ? room.condition : undefined);
+    }
+    const endsAt = taking.aborted ? NEVER : Math.min(this.censusAt, runtime.steadyMs() + waitMs);
     await waitFor({ endsAt, signal: taking.aborted ? registration.lease.signal : taking }, (wake) => {
       this.wake = wake;
     });
@@ -152,21 +159,11 @@ export class Shift<V> {
     }
   }
 
-  private plan(claimsMax: number): Plan {
-    const { seats } = this.employer;
-    const room = this.limit?.room() ?? { jobs: NEVER, waitMs: NEVER };
-    const count = Math.min(claimsMax, seats.free, room.jobs);
-    if (count === 0) {
-      return { claims: [], waitMs: room.waitMs };
-    }
-    const { jobs, waitMs } = this.picker.choose({ seats: count, isIdle: seats.isIdle, isOwn: (id) => this.ledger.has(id) });
-    return { claims: jobs.map((job) => claim(job, this.registration.name)), waitMs, condition: room.condition };
-  }
-
-  private async send(ends: readonly Move[], { claims, condition }: Plan): Promise<void> {
+  private async send(ends: readonly Move[], jobs: readonly StoredPlace[], condition: Compare | undefined): Promise<void> {
     const { registration, ledger } = this;
+    const claims = jobs.map((job) => claim(job, registration.name));
     const sent = registration.send([...ends, ...claims], { signal: registration.lease.signal }, condition);
-    const values = this.readValues(claims);
+    const values = this.readValues(jobs);
     const verdict = await sent;
     if (verdict === undefined || verdict.isMade.slice(ends.length).includes(true)) {
       this.limit?.onOutdated();
@@ -175,12 +172,12 @@ export class Shift<V> {
       return;
     }
     ledger.onSent(ends, verdict.isMade);
-    const runs = claims.map(({ from, to = from }, at) => {
-      const isWon = verdict.isMade[ends.length + at] === true;
-      this.picker.onJudged(from, isWon);
-      return isWon ? this.hold({ ...to, name: nameOf(to), revision: verdict.revision }) : undefined;
-    });
-    if (runs.some((run) => run !== undefined)) {
+    const runs = claims.map(({ from, to = from }, at) =>
+      verdict.isMade[ends.length + at] === true ? this.hold({ ...to, name: nameOf(to), revision: verdict.revision }) : undefined,
+    );
+    const won = runs.filter((run) => run !== undefined).length;
+    this.picker.onJudged(jobs, won);
+    if (won > 0) {
       this.isStoreFull = false;
       this.employer.patience.reset();
       const stored = await values;
@@ -189,11 +186,11 @@ export class Shift<V> {
   }
 
   /** A job's value never changes, so it is read while the claim travels. If that fails, each try reads its own. */
-  private async readValues(claims: readonly Move[]): Promise<ReadonlyArray<Uint8Array | undefined>> {
+  private async readValues(jobs: readonly StoredPlace[]): Promise<ReadonlyArray<Uint8Array | undefined>> {
     const { scope } = this.registration;
-    const success = claims.map(({ from }) => ({ requestRange: { key: scope.key(VALUES + from.id) } }));
+    const success = jobs.map(({ id }) => ({ requestRange: { key: scope.key(VALUES + id) } }));
     try {
-      const answer = claims.length === 0 ? undefined : await scope.core.caller.read(KV.txn, { success }, { signal: this.taking });
+      const answer = jobs.length === 0 ? undefined : await scope.core.caller.read(KV.txn, { success }, { signal: this.taking });
       return answer?.responses.map(({ responseRange }) => responseRange?.kvs[0]?.value) ?? [];
     } catch {
       return [];
