@@ -15,7 +15,7 @@ import type { Patience } from "../outlast.ts";
 import { runtime } from "../runtime.ts";
 import type { Scope } from "../scope.ts";
 import { NEVER, waitFor } from "../waiting.ts";
-import { EVENT_TYPE, type Event, type KeyValue, KV, type ResponseHeader } from "../wire/etcd.ts";
+import { EVENT_TYPE, type KeyValue, KV, type ResponseHeader } from "../wire/etcd.ts";
 import { FIRST_KEY, type Span } from "../wire/keys.ts";
 import { lotOf, placeOf, type StoredPlace, timeText, turnAtUs } from "./layout.ts";
 
@@ -32,7 +32,7 @@ export type HeadContext = {
 };
 
 export const PAGE_JOBS = 1024;
-/** A watched copy has at least so many jobs, if the folder has. If they are all due, that is a backlog. */
+/** So many jobs that are due are a backlog. */
 const BACKLOG_JOBS = PAGE_JOBS / 2;
 const REACH_PAGES = 4;
 
@@ -66,13 +66,12 @@ export class Head {
 
   /** Rejects at the abort, or with a failure that will not pass. */
   async follow(): Promise<never> {
-    for (const { signal } = this.context; ; this.cutAt(0, this.folder.key)) {
+    for (;;) {
+      this.clear(this.folder.key);
       try {
-        await this.watchUntilBacklog();
-        await waitFor({ endsAt: NEVER, signal }, (wake) => {
-          this.endBacklog = wake;
-          this.context.onChanged();
-        });
+        const header = await this.readPage(PAGE_JOBS);
+        await this.fill(BACKLOG_JOBS);
+        await (this.hasDue(BACKLOG_JOBS) ? this.outlastBacklog() : this.watchAfter(header));
       } catch (error) {
         if (!hasCode(error, "compacted")) {
           throw error;
@@ -87,7 +86,7 @@ export class Head {
     const { endBacklog } = this;
     assert(endBacklog !== undefined, "only a copy without a watch is refreshed");
     const [first] = this.jobs;
-    this.cutAt(0, sweep ? this.folder.key : first === undefined ? this.end : this.scope.key(first.place.name));
+    this.clear(sweep ? this.folder.key : first === undefined ? this.end : this.scope.key(first.place.name));
     await this.fill(count);
     if (!this.hasDue(count)) {
       this.endBacklog = undefined;
@@ -95,29 +94,38 @@ export class Head {
     }
   }
 
-  /** Drops a place that the store is known to have no more. */
-  forget({ name, revision }: StoredPlace): void {
-    this.remove(name, revision);
+  /** Drops a place that the store is known to have no more, unless it was written again after `revision`. */
+  forget({ name, revision }: Pick<StoredPlace, "name" | "revision">): void {
+    const at = this.indexOf(name);
+    const { place } = this.jobs[at] ?? {};
+    if (place?.name === name && place.revision <= revision) {
+      void (at === 0 ? this.jobs.shift() : this.jobs.splice(at, 1)); // at the front, V8 need not move the others
+    }
   }
 
-  /** Each watch goes on where the last one ended. It may repeat changes that a newer page shows already, and ends at the same state. */
-  private async watchUntilBacklog(): Promise<void> {
-    const header = await this.readPage(PAGE_JOBS);
-    const options = { signal: this.context.signal, isBackground: true, clusterId: header.clusterId };
-    for (let { revision } = header; ;) {
-      await this.fill(BACKLOG_JOBS, PAGE_JOBS);
-      if (this.hasDue(BACKLOG_JOBS)) {
-        return;
-      }
+  private outlastBacklog(): Promise<void> {
+    return waitFor({ endsAt: NEVER, signal: this.context.signal }, (wake) => {
+      this.endBacklog = wake;
       this.context.onChanged();
-      const request = { key: this.folder.key, rangeEnd: this.end, startRevision: revision + 1 };
-      for await (const { events } of this.scope.core.watches.from(request, options)) {
-        this.apply(events);
-        revision = events.at(-1)?.kv.modRevision ?? revision;
-        if (this.cutIfLong() || this.lacks(BACKLOG_JOBS) || this.hasDue(BACKLOG_JOBS)) {
-          break;
+    });
+  }
+
+  /** Resolves when the copy has become too short, too long, or a backlog. The watch may repeat changes that a later page has shown. */
+  private async watchAfter({ revision, clusterId }: ResponseHeader): Promise<void> {
+    const { scope, context } = this;
+    const request = { key: this.folder.key, rangeEnd: this.end, startRevision: revision + 1 };
+    context.onChanged();
+    for await (const { events } of scope.core.watches.from(request, { signal: context.signal, isBackground: true, clusterId })) {
+      for (const { type, kv } of events) {
+        this.forget({ name: scope.nameOf(kv.key), revision: kv.modRevision });
+        if (type === EVENT_TYPE.put) {
+          this.put(kv, runtime.steadyMs());
         }
       }
+      if (this.jobs.length > 2 * PAGE_JOBS || this.lacks(PAGE_JOBS / 8) || this.hasDue(BACKLOG_JOBS)) {
+        return;
+      }
+      context.onChanged();
     }
   }
 
@@ -131,9 +139,9 @@ export class Head {
     return this.jobs.length < count && Buffer.compare(this.end, this.folder.rangeEnd) < 0;
   }
 
-  private async fill(count: number, pageJobs = count): Promise<void> {
+  private async fill(count: number): Promise<void> {
     while (this.lacks(count)) {
-      await this.readPage(pageJobs);
+      await this.readPage(count);
     }
   }
 
@@ -157,27 +165,10 @@ export class Head {
     return page.header;
   }
 
-  private cutIfLong(): boolean {
-    const firstCut = this.jobs.length > 2 * PAGE_JOBS ? this.jobs[PAGE_JOBS] : undefined;
-    if (firstCut !== undefined) {
-      this.cutAt(PAGE_JOBS, this.scope.key(firstCut.place.name));
-    }
-    return firstCut !== undefined;
-  }
-
-  private cutAt(length: number, end: Uint8Array): void {
-    this.jobs.length = length;
+  /** Empties the copy, where no job waits below `end`. */
+  private clear(end: Uint8Array): void {
+    this.jobs.length = 0;
     this.end = end;
-  }
-
-  private apply(events: readonly Event[]): void {
-    for (const { type, kv } of events) {
-      this.remove(this.scope.nameOf(kv.key), kv.modRevision);
-      if (type === EVENT_TYPE.put) {
-        this.put(kv, runtime.steadyMs());
-      }
-    }
-    this.context.onChanged();
   }
 
   private put(pair: KeyValue, heardAt: number): void {
@@ -189,15 +180,6 @@ export class Head {
     const at = this.indexOf(place.name);
     if (this.jobs[at]?.place.name !== place.name) {
       this.jobs.splice(at, 0, { place, turnAtUs: turnAtUs(place), lot: lotOf(place.id), heardAt });
-    }
-  }
-
-  /** Leaves a place that was written after `revision`. */
-  private remove(name: string, revision: number): void {
-    const at = this.indexOf(name);
-    const { place } = this.jobs[at] ?? {};
-    if (place?.name === name && place.revision <= revision) {
-      void (at === 0 ? this.jobs.shift() : this.jobs.splice(at, 1)); // at the front, V8 need not move the others
     }
   }
 
