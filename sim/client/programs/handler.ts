@@ -16,6 +16,8 @@ const TIMES_OUT = "a try ends at its timeout";
 const POISON = 9;
 /** The same for the jobs that end the claims of their workers, if the seed has such. */
 const DEADLY = 29;
+/** More than such a job may have. Without a bound, a worker that miscounts would make the run endless. */
+const DEADLY_CLAIMS_MAX = 8;
 /** Timers round up. */
 const SLACK_MS = 5;
 const USUAL_WAYS = ["returns", "completes"] as const;
@@ -25,7 +27,8 @@ type Way = (typeof USUAL_WAYS | typeof RARE_WAYS)[number];
 /** Resolves with the error that the handler shall throw, if any. */
 export async function handle(actor: Actor, job: Job<string>, worker: Worker): Promise<Error | undefined> {
   const attempt = begin(actor, job, worker);
-  if (actor.stage.plan.hasDeadlyJobs && Number(job.value) % DEADLY === 0) {
+  const { plan, jobs } = actor.stage;
+  if (plan.hasDeadlyJobs && Number(job.value) % DEADLY === 0 && jobs.claims(job.id).length <= DEADLY_CLAIMS_MAX) {
     await endClaims(actor, attempt);
   }
   await keep(actor, job, attempt);
