@@ -142,7 +142,8 @@ for (const { name, scale, begin } of sized({ short: BACKUPS.slice(1), full: BACK
       match(await scene.overwrite(PUTS, at), /full until compacted history is freed/);
       ok(cluster.engine.now - from > WAIT_MS_MAX * 1000);
       await remove("k0");
-      deepEqual([await backup.finish(), await range.finish()], ["whole", "whole"]);
+      // Once the backup is over, the answer alone keeps the history, and may be ended for that.
+      deepEqual([await range.finish(), await backup.finish()], ["whole", "whole"]);
       await cluster.run(200);
       equal(await scene.overwrite(16), "ok");
       await scene.checkEnd(at);
