@@ -1,13 +1,20 @@
-/** The trouble `full`: the jobs of a queue without workers fill the store. No operator helps. Its first worker starts only then. */
+/** The trouble `full`: the jobs of a queue without workers fill the store. No operator helps. Its workers start only then. */
 import type { Job, Queue } from "../../../src/client/index.ts";
+import { range } from "../../scenario/random.ts";
 import type { Actor } from "../actor.ts";
 import { call, codeOf } from "./call.ts";
 import { queueOf } from "./producers.ts";
 import { demandOutlasted } from "./workers.ts";
 
+/** What one transaction adds. */
+type Load = { readonly jobs: number; readonly bytes: number };
+
 const BACKLOG = "backlog";
-/** The sizes of the jobs. Each is added until the store refuses it, so the last leaves less room than a worker needs. */
-const JOB_BYTES = [16_000, 1000, 0];
+/** Producers add each load until the store refuses it, so the last leaves less room than a worker needs. */
+const LAST: Load = { jobs: 1, bytes: 0 };
+const FEW_LARGE: readonly Load[] = [{ jobs: 1, bytes: 16_000 }, { jobs: 1, bytes: 1000 }, LAST];
+/** So many that workers stop watching the waiting jobs, and read them in pages. */
+const MANY_SMALL: readonly Load[] = [{ jobs: 50, bytes: 0 }, { jobs: 5, bytes: 0 }, LAST];
 const PAUSE_MS = 500;
 
 /** The store is to stay full for about `forMs`. */
@@ -16,22 +23,24 @@ export function fillAndDrain(actor: Actor, forMs: number): Promise<void> {
   const [queue, stop, end] = [queueOf(actor, BACKLOG), new AbortController(), actor.now + forMs];
   const isEmpty = (): boolean => history.entries(`${BACKLOG}/values/`).length === 0;
   return stage.during("full", async () => {
-    await fill(actor, queue, JOB_BYTES);
+    await fill(actor, queue, actor.chance(0.2) ? MANY_SMALL : FEW_LARGE);
     await actor.sleep(Math.max(0, end - actor.now));
-    const isFull = await fill(actor, queue, JOB_BYTES.slice(-1)); // other programs have freed some room
+    const isFull = await fill(actor, queue, [LAST]); // other programs have freed some room
     stage.cluster.tally.add("worker started in a full store", Number(isFull));
-    const worked = work(actor, queue, stop.signal);
+    const worked = Promise.all(range(actor.pick([1, 2])).map(() => work(actor, queue, stop.signal)));
     await actor.eventually("a store that a backlog has filled drains by itself", isEmpty, "jobs stay");
     stop.abort("the backlog is gone");
     await worked;
   });
 }
 
-/** Resolves with whether the store has refused each size. */
-async function fill(actor: Actor, queue: Queue<string>, sizes: readonly number[]): Promise<boolean> {
-  for (const bytes of sizes) {
+/** Resolves with whether the store has refused each load. */
+async function fill(actor: Actor, queue: Queue<string>, loads: readonly Load[]): Promise<boolean> {
+  for (const { jobs, bytes } of loads) {
+    const add = (): Promise<unknown> =>
+      actor.store.transact((tx) => range(jobs).map(() => actor.use("Transaction", tx).add(queue, "x".repeat(bytes))));
     for (let isRefused = false; !isRefused;) {
-      const result = await call(actor, { name: `add ${bytes} bytes`, options: {}, isWrite: true }, () => queue.add("x".repeat(bytes)));
+      const result = await call(actor, { name: `add ${jobs} of ${bytes} bytes`, options: {}, takes: "many", isWrite: true }, add);
       isRefused = !result.ok && codeOf(result.error) === "no-space";
       if (!result.ok && !isRefused) {
         if (!actor.isWorking) {
