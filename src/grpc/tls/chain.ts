@@ -182,7 +182,7 @@ function flawOf(certificate: X509Certificate, use: Trust["use"]): HandshakeProbl
 }
 
 /** The extended key usages of a certificate, or why its key or its extensions rule out every use. */
-const usesOf = onceEach((certificate): readonly string[] | HandshakeProblem => {
+function readUses(certificate: X509Certificate): readonly string[] | HandshakeProblem {
   const fields = fieldsOf(certificate);
   const { asymmetricKeyType, asymmetricKeyDetails } = certificate.publicKey;
   const keyKind = asymmetricKeyDetails?.namedCurve ?? asymmetricKeyType ?? "unknown";
@@ -205,7 +205,9 @@ const usesOf = onceEach((certificate): readonly string[] | HandshakeProblem => {
     return MALFORMED;
   }
   return fields.extensions.has(EXTENSION.extendedKeyUsage) ? uses.map(({ content }) => content.toString("hex")) : [ANY_USE];
-});
+}
+
+const usesOf = onceEach(readUses);
 
 function flawOfDates({ validFrom, validTo }: X509Certificate): HandshakeProblem | undefined {
   if (Date.now() >= Date.parse(validFrom)) {
