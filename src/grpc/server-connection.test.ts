@@ -376,6 +376,19 @@ test("drain: says goodbye twice, finishes what is open, refuses what comes later
   assert.equal(client.port.finished, true);
 });
 
+test("a client that has to dial again is told so by the next check, and not by each refusal", () => {
+  const bar = () => ({ status: GRPC_STATUS.UNAUTHENTICATED, message: "no", endsConnection: true });
+  const client = new WireClient({ ...testServices().services, bar });
+  const hasGoaway = (): boolean => client.frames().some(({ type }) => type === FRAME.GOAWAY);
+  client.connection.check();
+  client.unary(1, HELLO);
+  assert.equal(hasGoaway(), false);
+  client.unary(3, HELLO);
+  assert.equal(statusOf(client.framesOf(3)), "16");
+  client.connection.check();
+  assert.equal(hasGoaway(), true);
+});
+
 test("shutting down ends every call with UNAVAILABLE", () => {
   const { services, log } = testServices();
   const client = new WireClient(services);

@@ -84,6 +84,8 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
   private streaming = 0;
   /** "announced": the client knows that no new calls will be taken, but some may be under way to us. */
   private leaving: "no" | "announced" | "now" = "no";
+  /** Its client has to dial again. The next check tells it: clients dial at once after a GOAWAY, so each call would cost a handshake. */
+  private isBarred = false;
 
   constructor(services: PortServices, limits: GrpcLimits, port: SessionPort, caller: Caller) {
     this.services = services;
@@ -238,6 +240,9 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
 
   check(): void {
     this.pace.check();
+    if (this.isBarred) {
+      this.drain();
+    }
   }
 
   handle(stream: number, request: Uint8Array): void {
@@ -584,9 +589,7 @@ export class ServerConnection implements Responder, SessionRole, CallHost {
     }
     if (head.refusal !== undefined && this.streams.get(stream) === call) {
       const { status, message, trailers = EMPTY_METADATA, httpStatus, endsConnection } = head.refusal;
-      if (endsConnection === true) {
-        this.drain();
-      }
+      this.isBarred ||= endsConnection === true;
       call.abort({ status, message, trailers }, undefined, httpStatus);
     }
   }
