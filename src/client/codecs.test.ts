@@ -391,7 +391,7 @@ test("a schema that converts a long id and takes no bigint reads and updates, bu
   const money = z.number().transform((x) => new Money(x));
   const schema = z.object({ a: money, b: money.optional(), n: z.number() });
   const message = /^the schema may have rounded an integer above 2\^53; let it take a bigint/;
-  for (const id of [ID, 1234567890123456800n]) {
+  for (const id of [ID, 1234567890123456800n, "1.7000000000000002e+16", `${ID},"hidden":1.2345678901234567E16`]) {
     assert.equal(update(schema, `{"a":${id},"n":0}`, set({ n: 1 })), `{"a":${id},"n":1}`);
   }
   assert.throws(() => copy(schema, `{"a":${ID},"n":0}`), { message });

@@ -39,6 +39,11 @@ export function widened(number: number, text: string): number | bigint {
   return isInteger ? BigInt(whole + fraction.slice(0, shift)) : number;
 }
 
+/** Each number of `source`, as `widened` gives it, and the odd piece of a string. */
+export function numbersIn(source: string): ReadonlySet<number | bigint> {
+  return new Set(source.match(TOKENS)?.map((text) => widened(Number(text), text)));
+}
+
 /** A number, unless that would write other digits. */
 export function narrowed(value: number | bigint): number | bigint {
   return typeof value === "bigint" && String(Number(value)) === String(value) ? Number(value) : value;

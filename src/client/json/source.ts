@@ -1,7 +1,7 @@
 /** From a value to JSON text and back, with errors that name the field. */
 import type { Schema } from "../api.ts";
 import { below, isObject, type Path } from "./compare.ts";
-import { exact, mayHaveLongInteger, parseNumbers } from "./numbers.ts";
+import { exact, mayHaveLongInteger, numbersIn, parseNumbers } from "./numbers.ts";
 import { circular, formless, nameOf } from "./refusals.ts";
 import { validateExactly } from "./stand-ins.ts";
 
@@ -14,7 +14,7 @@ export function parse<V>(source: string, schema?: Schema<V>, replaced?: string):
     return parseNumbers(source, exact) as V;
   }
   const { value, rounded } = validateExactly(source, (input) => validate(input, schema));
-  if (replaced !== undefined && !new Set(rounded.map(String)).isSubsetOf(new Set(replaced.match(/-?\d{16,}/g)))) {
+  if (replaced !== undefined && !new Set(rounded).isSubsetOf(numbersIn(replaced))) {
     throw new TypeError("the schema may have rounded an integer above 2^53; let it take a bigint, as z.coerce.bigint() does");
   }
   return value;
