@@ -1,5 +1,6 @@
 /** What the client's long-lived loops wait out. A single call fails at once in these states, because its caller can decide. */
 import { TOO_SLOW } from "../grpc/client.ts";
+import { isRefusedProof } from "../grpc/tls/reasons.ts";
 import { causeCodesOf, DATA_IN_QUEUE, hasServerCode, isProofRefused, serverCodeOf } from "./calls/call-error.ts";
 import type { Caller } from "./calls/caller.ts";
 import { LOOKING_UP } from "./calls/line.ts";
@@ -26,7 +27,8 @@ export function mayPass(error: unknown): boolean {
 /** Whether, at a loop's start, the failure points to a wrong address, certificate or name. A slow server does not. */
 export function isTurnedAway(error: unknown): boolean {
   const isUnconnected = error instanceof StoreError && error.code === "connection" && error.outcome === "not-applied";
-  return (isUnconnected && !isSlowToConnect(error)) || isProofRefused(error) || isBlockedByData(error);
+  const isRefusedByAny = isProofRefused(error) || causeCodesOf(error).some(isRefusedProof); // another server may have been slow
+  return (isUnconnected && !isSlowToConnect(error)) || isRefusedByAny || isBlockedByData(error);
 }
 
 /** Whether DNS, or a machine that has accepted the connection, has not answered in time. */
@@ -40,7 +42,7 @@ function isBlockedByData(error: unknown): boolean {
 
 /** For the call that starts a loop in the background. It fails as other calls do, but dials a slow server again while it has time. */
 export function despiteSlowStart<T>(caller: Caller, ask: () => Promise<T>, bounds: Bounds): Promise<T> {
-  return keepAlive(insist(ask, caller.withDeadline(bounds), isSlowToConnect));
+  return keepAlive(insist(ask, caller.withDeadline(bounds), (error) => isSlowToConnect(error) && !isTurnedAway(error)));
 }
 
 /** Decides for one loop which failures it waits out, and tells the user once of each spell of refusals. */

@@ -7,7 +7,7 @@ import { unpooled } from "../../grpc/http2/unpooled.ts";
 import type { HoldOptions, Lock } from "../api.ts";
 import { DATA_IN_QUEUE } from "../calls/call-error.ts";
 import { boundsOf, type CallOptions } from "../calls/caller.ts";
-import { hasCode, invalid } from "../checks.ts";
+import { hasCode, invalid, messageOf } from "../checks.ts";
 import type { Core } from "../core.ts";
 import { StoreError } from "../error.ts";
 import { Patience } from "../outlast.ts";
@@ -91,12 +91,15 @@ export async function join({ core, guards, queue, value, patience }: Claim, opti
 export async function acquire(claim: WaitingClaim, options: HoldOptions): Promise<Ticket> {
   const bounds = boundsOf(options);
   const stop = linkedTo(bounds.signal, claim.core.closing);
-  const timer = runtime.timerAt(bounds.endsAt, () => stop.abort(timedOut(`the holder of '${asBuffer(claim.queue.key).subarray(0, -1)}'`)));
+  /** What keeps us out of the queue. */
+  let obstacle: unknown;
+  const timer = runtime.timerAt(bounds.endsAt, () => stop.abort(timedOutAt(claim, obstacle)));
   const { signal } = stop;
   try {
     for (let round = 0; ; round++) {
       try {
         const ticket = await join(claim, { ttlSeconds: options.ttlSeconds, signal });
+        obstacle = undefined;
         const held = ticket.isFirst ? ticket : await keepAlive(waitForTurn(claim, ticket, signal));
         claim.patience.reset();
         return held;
@@ -105,6 +108,7 @@ export async function acquire(claim: WaitingClaim, options: HoldOptions): Promis
         if (error instanceof GuardLost || !(claim.patience.waitsOutOnceStarted(error) || hasCode(error, "lost"))) {
           throw error;
         }
+        obstacle = error;
         await keepAlive(backOff(round, { endsAt: NEVER, signal }));
       }
     }
@@ -112,6 +116,12 @@ export async function acquire(claim: WaitingClaim, options: HoldOptions): Promis
     timer.cancel();
     stop.abort(null);
   }
+}
+
+/** There may be no holder, so an `obstacle` is named in its place. */
+function timedOutAt({ queue }: Claim, obstacle: unknown): StoreError {
+  const name = asBuffer(queue.key).subarray(0, -1);
+  return timedOut(obstacle === undefined ? `the holder of '${name}'` : `'${name}': ${messageOf(obstacle)}`);
 }
 
 /** Each waiter watches only the key before its own, so a release wakes one waiter. Leaves the queue if it fails. */

@@ -1,6 +1,6 @@
 /** `watch`: prints changes until Ctrl-C ends the process. It must print each change once, whichever servers fail. */
-import { hasServerCode } from "../../client/calls/call-error.ts";
-import { hasCode, isPassing, isRefusedByAll } from "../../client/checks.ts";
+import { hasServerCode, isHandshakeRefused } from "../../client/calls/call-error.ts";
+import { hasCode, isPassing } from "../../client/checks.ts";
 import { StoreError } from "../../client/error.ts";
 import type { Event, WatchResponse } from "../../client/wire/etcd.ts";
 import { explainRequest } from "../../connect/failures.ts";
@@ -92,7 +92,7 @@ async function follow(job: StoreJob, { args, flags, afterDashes }: Input, takeQu
     if (job.connection.isEtcdctl && !isReadable && hasCode(error, "compacted") && (error as StoreError).cause !== undefined) {
       await inTurn(() => job.show(watchResult((error as StoreError).cause as WatchResponse, job.flags)));
     }
-    const isLockedOut = isRefusedByAll(error) || hasServerCode(error, "auth-failed");
+    const isLockedOut = isHandshakeRefused(error) || hasServerCode(error, "auth-failed");
     throw error instanceof StoreError && !isPassing(error) && !isLockedOut ? endedByServer(error) : error;
   }
 }
