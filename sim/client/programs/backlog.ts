@@ -2,6 +2,7 @@
 import type { Job, Queue } from "../../../src/client/index.ts";
 import { range } from "../../scenario/random.ts";
 import type { Actor } from "../actor.ts";
+import { PROMPT_MS } from "../weather.ts";
 import { call, codeOf } from "./call.ts";
 import { queueOf } from "./producers.ts";
 import { demandOutlasted } from "./workers.ts";
@@ -9,6 +10,7 @@ import { demandOutlasted } from "./workers.ts";
 /** What one transaction adds. */
 type Load = { readonly jobs: number; readonly bytes: number };
 
+const DRAINS = "a store that a backlog has filled drains by itself";
 const BACKLOG = "backlog";
 /** Producers add each load until the store refuses it, so the last leaves less room than a worker needs. */
 const LAST: Load = { jobs: 1, bytes: 0 };
@@ -28,10 +30,21 @@ export function fillAndDrain(actor: Actor, forMs: number): Promise<void> {
     const isFull = await fill(actor, queue, [LAST]); // other programs have freed some room
     stage.cluster.tally.add("worker started in a full store", Number(isFull));
     const worked = Promise.all(range(actor.pick([1, 2])).map(() => work(actor, queue, stop.signal)));
-    await actor.eventually("a store that a backlog has filled drains by itself", isEmpty, "jobs stay");
+    await demandPromptStart(actor);
+    await actor.eventually(DRAINS, isEmpty, "jobs stay");
     stop.abort("the backlog is gone");
     await worked;
   });
+}
+
+/** Other programs free some room in the end. A worker must not need that. */
+async function demandPromptStart(actor: Actor): Promise<void> {
+  const { history, weather, now: from } = actor;
+  const hasJobs = history.entries(`${BACKLOG}/values/`).length > 0;
+  await actor.sleep(PROMPT_MS);
+  if (hasJobs && weather.canDelete(from)) {
+    actor.demand(DRAINS, history.under(`${BACKLOG}/running/`).length > 0, "no job is claimed");
+  }
 }
 
 /** Resolves with whether the store has refused each load. */
