@@ -396,6 +396,12 @@ test("a schema that converts a long id and takes no bigint reads and updates, bu
   }
   assert.throws(() => copy(schema, `{"a":${ID},"n":0}`), { message });
   assert.throws(() => update(schema, `{"a":${ID},"n":0}`, (value) => ({ ...value, b: value.a })), { message });
+  const coercing = z.coerce.number().transform((x) => new Money(x));
+  assert.throws(() => copy(coercing, `${ID}`), { message });
+  const exact = z.coerce.bigint().transform((id) => new Money(id as Value));
+  for (const id of [...IDS, 10n ** 18n]) {
+    assert.equal(copy(exact, `${id}`), `${id}`);
+  }
   const inNanoseconds = z.object({ at: z.number().transform((ns) => new Date(ns / 1e6)), n: z.number() });
   assert.equal(update(inNanoseconds, `{"at":${ID},"n":0}`, set({ n: 1 })), `{"at":${ID},"n":1}`);
 });

@@ -10,7 +10,7 @@ type Outcome<V> = { readonly value: V } | { readonly error: unknown };
 
 const NONSENSE = Symbol();
 
-/** `rounded` has the integers that the schema may have converted, and for which it takes no bigint. */
+/** `rounded` has the integers that the schema may have converted, and for which it takes no bigint, or rounds one. */
 export function validateExactly<V>(source: string, validate: (input: unknown) => V): { value: V; rounded: readonly bigint[] } {
   const stored = parseNumbers(source, widened);
   const standIns = standInsFor(stored);
@@ -45,15 +45,18 @@ export function validateExactly<V>(source: string, validate: (input: unknown) =>
     }
     return { value: withBigints.value, rounded: [] };
   }
-  // A schema with `.catch(0)` refuses a bigint without an error: it gives what it gives for nonsense.
-  const isTaken =
-    "value" in withBigints &&
-    (isSame(withBigints, withNumbers) ||
-      !isSame(
-        withBigints,
-        run(() => NONSENSE),
-      ));
-  return isTaken ? { value: withBigints.value, rounded: [] } : { value: withNumbers.value, rounded: [...missing] };
+  if (missing.size === 0 || "error" in withBigints) {
+    return { value: withNumbers.value, rounded: [...missing] };
+  }
+  // A schema that hides an integer, or refuses a bigint with `.catch(0)`, gives what it gives for nonsense.
+  const withNonsense = run(() => NONSENSE);
+  const isIgnored = isSame(withBigints, withNonsense);
+  if (isSame(withBigints, withNumbers)) {
+    // `z.coerce.number()` takes a bigint, and rounds it.
+    const differs = (integer: bigint): boolean => BigInt(standIns.get(integer) ?? integer) !== integer;
+    return { value: withNumbers.value, rounded: isIgnored ? [] : [...missing].filter(differs) };
+  }
+  return isIgnored ? { value: withNumbers.value, rounded: [...missing] } : { value: withBigints.value, rounded: [] };
 }
 
 /** Ids that follow each other round to the same number. Stand-ins keep their order, and look like nothing else that is stored. */
