@@ -30,10 +30,10 @@ export function weighWrites(operations: readonly Operation[], read: (key: Uint8A
   const growth = gain(changes, weight);
   const others = changes.filter(({ isHolder }) => !isHolder);
   const deleted = others.filter(({ before, after }) => before && !after).length;
-  if (gain(others, () => 1) > 0 || gain(others, weight) > 64 * deleted) {
+  if (gain(others, () => 1) > 0 || (deleted === 0 && gain(others, weight) > 0)) {
     return { growth, eighths: 0 };
   }
-  if (gain(others, ({ value }) => value.length) > 8 * deleted) {
+  if (gain(others, weight) > 64 * deleted || gain(others, ({ value }) => value.length) > 8 * deleted) {
     return { growth, eighths: 4 };
   }
   return { growth, eighths: growth > gain(others, weight) ? 7 : 8 };

@@ -41,7 +41,7 @@ const STEPS: Readonly<Record<string, readonly [Command, number]>> = {
   "a key that only ends like its lease": [put("cache/fabc", 0, LEASE), 0],
   "a holder's name without its lease": [put("lock/abc"), 0],
   "a holder's key beside new data": [txn(put("lock/abc", 0, LEASE), put("c")), 0],
-  "a move that adds 65 bytes": [txn(remove("a"), put("c".repeat(66), 100)), 0],
+  "a move that adds 65 bytes": [txn(remove("a"), put("c".repeat(66), 100)), 4],
   "two keys for one": [txn(remove("a"), put("c", 2), put("d", 2)), 0],
   "a key that is deleted twice": [txn(remove("a"), remove("a"), put("c", 100), put("d", 100)), 0],
   "the delete of an absent key": [txn(remove("x"), put("c")), 0],

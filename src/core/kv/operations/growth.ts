@@ -21,7 +21,7 @@ const RESERVE_SHARES = {
   newData: 0,
   /** A producer may grant one for each put that is then refused, and they stay. */
   longLease: 1 / 4,
-  /** It may replace a job by a larger one, again and again. */
+  /** A job may leave a large result. But it may also replace itself by a larger one, again and again. */
   moveWithData: 1 / 2,
   shortLease: 3 / 4,
   holderKey: 7 / 8,
@@ -35,9 +35,9 @@ const RESERVE_BYTES_MIN = 64 * 1024;
 /** The default of etcd's sessions. */
 const SHORT_LEASE_SECONDS_MAX = 60;
 const HOLDER_VALUE_BYTES_MAX = 256;
-/** What a move may add for each key that it deletes. */
+/** What a move may add for each key that it deletes, without counting as data. */
 const MOVE_BYTES_MAX = 64;
-/** The part of that which may go to values without counting as data: enough for counters. */
+/** The part of that which may go to values: enough for counters. */
 const MOVE_VALUE_BYTES_MAX = 8;
 const SLASH = 0x2f;
 
@@ -67,8 +67,8 @@ export function growthOfWrites(writes: readonly Write[], valueLengthOf: (key: Ui
       sum.deleted += before !== undefined && after === undefined ? 1 : 0;
     }
   }
-  const isMove = sum.created <= sum.deleted && sum.bytes <= sum.deleted * MOVE_BYTES_MAX;
-  const hasData = sum.valueBytes > sum.deleted * MOVE_VALUE_BYTES_MAX;
+  const isMove = sum.created <= sum.deleted && (sum.deleted > 0 || sum.bytes <= 0);
+  const hasData = sum.bytes > sum.deleted * MOVE_BYTES_MAX || sum.valueBytes > sum.deleted * MOVE_VALUE_BYTES_MAX;
   const share = RESERVE_SHARES[isMove ? (hasData ? "moveWithData" : "move") : "newData"];
   return { bytes: sum.bytes + sum.holderBytes, reserveShare: sum.holderBytes > 0 ? Math.min(share, RESERVE_SHARES.holderKey) : share };
 }
