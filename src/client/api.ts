@@ -465,7 +465,7 @@ export interface Queue<V> {
   failed(options?: Pick<ListOptions, "limit" | "reverse" | "after" | keyof RequestOptions>): Pages<FailedJob<V>>;
   /** Puts a failed job back in its first place, with all of its tries. False if there is no such failed job. */
   retry(id: string, options?: RequestOptions): Promise<boolean>;
-  /** Deletes a job that waits or has failed. False if it runs, or is gone. */
+  /** Deletes a job. False if a worker has it, or it is gone. */
   discard(id: string, options?: RequestOptions): Promise<boolean>;
   /** Retries the jobs that have failed so far, and resolves with their number. `timeoutMs` bounds each of its requests. */
   retryAll(options?: RequestOptions): Promise<number>;
@@ -520,7 +520,7 @@ export interface FailedJob<V> {
   /** `undefined` if the codec refuses it. */
   readonly value: V | undefined;
   readonly tries: number;
-  /** The first 1,000 characters of the last error's message and those of its causes. */
+  /** The first 1,000 characters of the last error's message and those of its causes. A full store may have no room for it. */
   readonly error: string;
   /** By its worker's clock. `undefined` if the store was full, or the worker older than 0.10.0. */
   readonly failedAt: Date | undefined;

@@ -12,7 +12,7 @@ export function explain(thrown: unknown): string {
     const part = parts[at];
     const causes = isError(part) ? causesOf(part) : [];
     const own = textOf(part) || (causes.length === 0 ? String(part) : "");
-    text = text.includes(own) ? text : text === "" ? own : `${text}: ${own}`;
+    text = text.endsWith(own) ? text : text === "" ? own : `${text}: ${own}`;
     parts.push(...causes.slice(0, PARTS_MAX));
   }
   return text;

@@ -4,7 +4,7 @@ import { StoreError } from "../error.ts";
 import type { Scope } from "../scope.ts";
 import { asBuffer } from "../wire/keys.ts";
 import { placesOf, type StoredPlace, VALUES } from "./layout.ts";
-import { briefly, handBack, MOVES_MAX, type Move, type Retries, recover, WORKER_LOST } from "./moves.ts";
+import { briefly, handBack, type Move, type Retries, recover, WORKER_LOST } from "./moves.ts";
 import type { Census } from "./registration.ts";
 import type { JobRun } from "./run.ts";
 
@@ -45,21 +45,14 @@ export class Ledger<V> {
     }
   }
 
-  /** The moves to send next. A full store refuses a transaction whole, so there those that only delete go first, and errors are cut. */
-  next(isStoreFull = false): readonly Move[] {
-    const moves = this.unsent.values().take(MOVES_MAX).toArray();
-    if (!isStoreFull) {
-      return moves;
-    }
-    const deletions = this.unsent
-      .values()
-      .filter(({ to }) => to === undefined)
-      .take(MOVES_MAX)
-      .toArray();
-    return deletions.length > 0 ? deletions : moves.map(briefly);
+  /** The moves to send next. A full store refuses a transaction whole, so there those that only delete go first, and errors are left out. */
+  next(count: number, isStoreFull: boolean): readonly Move[] {
+    const deletions = isStoreFull ? [...this.unsent.values()].filter(({ to }) => to === undefined) : [];
+    const moves = deletions.length > 0 ? deletions.slice(0, count) : this.unsent.values().take(count).toArray();
+    return isStoreFull ? moves.map(briefly) : moves;
   }
 
-  /** The store has judged these moves, or will never take them. */
+  /** The store has judged these moves. */
   onSent(moves: readonly Move[], isMade: readonly boolean[]): void {
     for (const [at, { kind, from }] of moves.entries()) {
       this.unsent.delete(from.id);
@@ -69,6 +62,14 @@ export class Ledger<V> {
         this.scope.core.warn(new StoreError(`the job '${this.keyOf(from)}' ${what}`, { code: "job-failed" }));
       }
     }
+  }
+
+  /** The store will not take these moves. The other workers find their jobs once this one has left. */
+  drop(moves: readonly Move[], reason: string): void {
+    for (const run of moves.flatMap(({ from }) => this.held.get(from.id) ?? [])) {
+      this.reportLost(run, reason);
+    }
+    this.onSent(moves, []);
   }
 
   /**
@@ -98,16 +99,16 @@ export class Ledger<V> {
     return isWhole;
   }
 
-  /** Gives up the claims whose tries are not over. Their signals must have aborted. */
+  /** Gives up the claims whose tries are not over. Their signals must have aborted. A job that may have caused a crash is left as lost. */
   handBackAll(): void {
-    for (const { place } of this.held.values()) {
+    for (const { place } of this.held.values().filter(({ hasSeenCrash }) => !hasSeenCrash)) {
       this.unsent.getOrInsert(place.id, handBack(place));
     }
   }
 
   onLeaseLost(reason: string): void {
     for (const run of this.held.values().filter(({ isComplete }) => !isComplete)) {
-      this.reportLost(run, `${reason}. If a handler blocks the event loop, let it yield, or raise ttlSeconds`);
+      this.reportLost(run, reason);
     }
   }
 

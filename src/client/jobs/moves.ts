@@ -26,6 +26,7 @@ const RULES = {
   complete: { from: ["running"], to: [], tries: kept },
   /** The handler has thrown, timed out, or given up. */
   fail: { from: ["running"], to: ["waiting", "failed"], tries: kept },
+  /** The handler has asked for it, or the store has refused the handler's write. */
   postpone: { from: ["running"], to: ["waiting"], tries: refunded },
   /** The worker stops, or did not know that it had the claim. */
   handBack: { from: ["running"], to: ["waiting"], tries: refunded },
@@ -34,7 +35,8 @@ const RULES = {
   /** The worker is gone, and this job ran alone in it. */
   blame: { from: ["running"], to: ["waiting", "failed"], tries: kept },
   retry: { from: ["failed"], to: ["waiting"], tries: () => 0 },
-  discard: { from: ["waiting", "failed"], to: [], tries: kept },
+  /** A running job only if its worker is gone. */
+  discard: { from: ["waiting", "running", "failed"], to: [], tries: kept },
 } satisfies Record<string, Rule>;
 
 export type Move = { readonly kind: keyof typeof RULES; readonly from: StoredPlace; readonly to: Place | undefined };
@@ -51,7 +53,7 @@ const LOST_SHARED_MAX = 2;
 const RETRY_MS_MAX = 3600 * 1000;
 const ERROR_LENGTH_MAX = 1000;
 /** The key of a failed job is so much shorter than that of a running one that this still adds nothing to a store. */
-const BRIEF_ERROR_BYTES = 14;
+const BRIEF_ERROR = "(store full)";
 export const WORKER_LOST = "its worker died or lost its claim";
 
 export function runsAlone({ lost }: Place): boolean {
@@ -98,10 +100,9 @@ export function discard(job: StoredPlace): Move {
   return move("discard", job);
 }
 
-/** The same move for a full store: without the time, and with only the start of its error. */
-export function briefly({ kind, from, to }: Move): Move {
-  const error = to?.error && Buffer.from(to.error).toString("utf8", 0, BRIEF_ERROR_BYTES);
-  return { kind, from, to: to && { ...to, error, failedAtMs: undefined } };
+/** The same move for a full store: without its error and time. */
+export function briefly(move: Move): Move {
+  return move.to?.state === "failed" ? { ...move, to: { ...move.to, error: BRIEF_ERROR, failedAtMs: undefined } } : move;
 }
 
 /** A move as one operation of a transaction. Its response says whether it was made. */

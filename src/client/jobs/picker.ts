@@ -17,8 +17,7 @@ import type { Roster } from "./roster.ts";
 export type Choice = { readonly jobs: readonly StoredPlace[]; readonly waitMs: number };
 export type Capacity = {
   readonly seats: number;
-  /** Whether no handler runs. */
-  readonly isIdle: boolean;
+  readonly mayRunAlone: boolean;
   /** The copy may still show a job that this worker is moving. */
   isOwn(id: string): boolean;
 };
@@ -32,8 +31,8 @@ const COLLISIONS_MAX = 5;
 const CALM = { ms: 1000, writes: 10 };
 /** The copy of a backlog is good for this long. Where others take from it too, it is good for so many writes. */
 const FRESH = { ms: 1000, writes: 4 };
-/** The sweeps of all workers together take about this share of the store's time. */
-const SWEEP_SHARE = 1 / 20;
+/** The workers of a queue together sweep once for each `FRESH.ms`, but each at least this often. */
+const SWEEP_MS_MAX = 10_000;
 
 /** All times are on the steady clock. */
 export class Picker {
@@ -65,28 +64,28 @@ export class Picker {
   }
 
   async refresh(seats: number): Promise<void> {
-    const begunAt = runtime.steadyMs();
-    const isSweep = begunAt >= this.sweepAt;
+    const isSweep = runtime.steadyMs() >= this.sweepAt;
     const count = Math.min(seats + this.spreadFor(seats) + 2 * this.fresh.won, PAGE_JOBS);
     await Promise.all(this.backlogs.map((head) => head.refresh(count, isSweep)));
     const at = runtime.steadyMs();
     this.fresh = { at, won: 0, lost: 0 };
-    this.sweepAt = isSweep ? at + Math.max(FRESH.ms, ((at - begunAt) * this.roster.size) / SWEEP_SHARE) : this.sweepAt;
+    this.sweepAt = isSweep ? at + Math.min(FRESH.ms * this.roster.size, SWEEP_MS_MAX) : this.sweepAt;
   }
 
-  choose({ seats, isIdle, isOwn }: Capacity): Choice {
+  choose({ seats, mayRunAlone, isOwn }: Capacity): Choice {
     const [nowUs, steadyMs] = [runtime.wallMs() * 1000, runtime.steadyMs()];
     const spread = this.spreadFor(seats);
     const due: Candidate[] = [];
     let wanted = 0;
-    let waitMs = NEVER;
+    let waitMs = this.backlogs.length > 0 ? FRESH.ms : NEVER; // nothing tells of changes to a backlog
     for (const job of this.inTurn(nowUs)) {
       const dueInMs = ((job.place.dueAtUs ?? -NEVER) - nowUs) / 1000;
       if (dueInMs > 0) {
         waitMs = Math.min(waitMs, dueInMs);
         break;
       }
-      const mustWait = runsAlone(job.place) && !isIdle;
+      const mustWait = runsAlone(job.place) && !mayRunAlone;
+      waitMs = mustWait ? Math.min(waitMs, FRESH.ms) : waitMs; // it may wait for another worker of this client
       // One worker takes nothing further, so that it gets idle for a job that runs alone.
       if ((wanted >= seats && due.length >= seats + spread) || (mustWait && this.roster.rankFor(job.lot) === 0)) {
         break;

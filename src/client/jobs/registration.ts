@@ -82,7 +82,7 @@ export class Registration<V> {
     update();
   }
 
-  /** Sends moves in one transaction. Undefined if none was tried, as when `condition` does not hold. */
+  /** Sends moves in one transaction. Undefined if `condition` does not hold. */
   async send(moves: readonly Move[], options: CallOptions, condition?: Compare): Promise<Verdict | undefined> {
     const { scope, guard } = this;
     const hasClaims = moves.some(({ kind }) => kind === "claim");
@@ -104,8 +104,9 @@ export class Registration<V> {
     if (succeeded) {
       return { revision: header.revision, isMade: responses.map(({ responseTxn }) => responseTxn?.succeeded === true) };
     }
-    this.writtenAt = responses[0]?.responseRange?.kvs[0]?.modRevision ?? this.writtenAt; // a write of `endDoubt` may have come late
-    return undefined;
+    const before = this.writtenAt;
+    this.writtenAt = responses[0]?.responseRange?.kvs[0]?.modRevision ?? before; // a write of `endDoubt` may have come late
+    return this.writtenAt === before ? undefined : await this.send(moves, options, condition);
   }
 
   /** Shuts out the claims that are in doubt. A census after this shows all that were made. */

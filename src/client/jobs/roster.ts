@@ -5,7 +5,7 @@ import { NEVER } from "../waiting.ts";
  * The second worker waits for the first: this long, or on a slow link for so many round trips. Each further such pause doubles the number
  * that have acted. So a worker that is busy or dead delays the others only by a pause.
  */
-const TURN = { ms: 50, roundTrips: 3 };
+const TURN = { ms: 50, roundTrips: 3, msMax: 1000 };
 /** 2^32 divided by the golden ratio. Its multiples spread evenly, whatever the steps between revisions are. */
 const GOLDEN_RATIO = 0x9e3779b9;
 
@@ -35,6 +35,7 @@ export class Roster {
 
   /** How long to leave that event to the others. */
   pauseMsFor(lot: number): number {
-    return Math.max(TURN.ms, TURN.roundTrips * this.fastestWriteMs) * Math.log2(1 + this.rankFor(lot));
+    const turnMs = Math.min(Math.max(TURN.ms, TURN.roundTrips * this.fastestWriteMs), TURN.msMax);
+    return turnMs * Math.log2(1 + this.rankFor(lot));
   }
 }

@@ -1,6 +1,7 @@
 /** One try of one job: runs its handler, and finds the move that ends the claim. A job whose work may be unfinished is never completed. */
 import type { Job, Transaction } from "../api.ts";
 import { StoreError } from "../error.ts";
+import { isRefusedForNow } from "../outlast.ts";
 import { runtime } from "../runtime.ts";
 import type { Scope } from "../scope.ts";
 import { type Guard, GuardLost } from "../store/commit.ts";
@@ -25,12 +26,27 @@ export type Task<V> = Retries & {
   readonly stop: AbortSignal;
   /** Whether to repeat a request after this failure. */
   waitsOut(error: unknown): boolean;
+  /** How long to put off a job whose write the store has refused. */
+  pauseMsAfterRefusal(): number;
 };
 
+type Failure = { readonly error: unknown; readonly isTimeout?: true };
 type Body<V, T> = (tx: Transaction<V>) => Promise<T> | T;
 
 /** Shared, because an error's stack costs as much as the rest of a try. */
 const OVER = new StoreError("the job is over", { code: "lost", outcome: "unknown" });
+
+/** A program may catch an uncaught exception, and close its client. That must not pass for a clean stop, or a poison job never fails. */
+let crashes: { count: number } | undefined;
+
+function countCrashes(): number {
+  if (crashes === undefined) {
+    const counter = { count: 0 };
+    crashes = counter;
+    process.on("uncaughtExceptionMonitor", () => counter.count++);
+  }
+  return crashes.count;
+}
 
 export class JobRun<V> {
   readonly place: StoredPlace;
@@ -43,7 +59,11 @@ export class JobRun<V> {
   private completion: Promise<unknown> | undefined;
   /** The move that the handler has asked for, by `fail` or `postpone`. */
   private request: Move | undefined;
+  /** Why `complete` waits, if the store refuses it. */
+  private refusal: unknown;
   private isOver = false;
+  private hasShownSignal = false;
+  private readonly crashesBefore = countCrashes();
 
   constructor(task: Task<V>, registration: Registration<V>, place: StoredPlace) {
     this.task = task;
@@ -55,29 +75,16 @@ export class JobRun<V> {
 
   /** `stored` is the job's value, if it was read already. Resolves without a move if the job is complete, or its claim is lost. */
   async run(stored: Uint8Array | undefined): Promise<Move | undefined> {
-    const { task, place } = this;
     try {
       const value = stored ?? (await this.readValue());
-      const failure = await this.withinTime(this.handle(value));
-      if (this.isComplete) {
-        return void (failure && this.report("threw after it was completed", failure.error));
-      }
-      if (failure?.isTimeout !== true && this.signal.aborted) {
-        return undefined; // the handler has likely ended for that reason
-      }
-      if (this.request?.to?.error !== undefined) {
-        this.report("gave up", this.request.to.error);
-      }
-      if (this.request !== undefined || failure === undefined) {
-        return this.request ?? complete(place);
-      }
-      if (task.stop.aborted && failure.isTimeout !== true) {
-        return this.afterStop(failure.error);
-      }
-      return fail(place, task, this.report(`failed in try ${place.tries} of ${task.tries}`, failure.error));
+      return this.judge(await this.withinTime(this.handle(value)));
     } finally {
       this.controller.abort(OVER);
     }
+  }
+
+  get hasSeenCrash(): boolean {
+    return countCrashes() > this.crashesBefore;
   }
 
   /** The store does not have the claim. Returns whether that is news, which it is not if the handler may have completed the job. */
@@ -87,6 +94,34 @@ export class JobRun<V> {
       this.controller.abort(new GuardLost(this.claim));
     }
     return isNews;
+  }
+
+  private judge(failure: Failure | undefined): Move | undefined {
+    const { task, place, request } = this;
+    if (this.isComplete) {
+      return void (failure && this.report("threw after it was completed", failure.error));
+    }
+    // A handler that has seen its signal may have ended early for it. One that returns just as the client closes has not.
+    const isUnaware = failure === undefined && !this.hasShownSignal && this.registration.scope.core.closing.aborted;
+    if (failure?.isTimeout !== true && this.signal.aborted && !isUnaware) {
+      return undefined;
+    }
+    if (request?.kind === "fail") {
+      this.report("gave up", failure === undefined ? request.to?.error : new Error(request.to?.error, { cause: failure.error }));
+      return request;
+    }
+    if (failure === undefined) {
+      return request ?? complete(place);
+    }
+    const { error, isTimeout } = failure;
+    if (isRefusedForNow(error)) {
+      this.report("waits again, because the store refuses its writes", error);
+      return postpone(place, task.pauseMsAfterRefusal());
+    }
+    if (task.stop.aborted && isTimeout !== true) {
+      return this.afterStop(error);
+    }
+    return fail(place, task, this.report(`failed in try ${place.tries} of ${task.tries}`, error));
   }
 
   private get signal(): AbortSignal {
@@ -106,12 +141,12 @@ export class JobRun<V> {
   }
 
   /** Resolves with the failure of `work`, if any. After the timeout the handler is left to itself. */
-  private withinTime(work: Promise<void>): Promise<{ readonly error: unknown; readonly isTimeout?: true } | undefined> {
+  private withinTime(work: Promise<void>): Promise<Failure | undefined> {
     const { timeoutMs = NEVER } = this.task;
     return new Promise((resolve) => {
       const timer = runtime.timerAt(runtime.steadyMs() + timeoutMs, () => {
         const error = new StoreError(`its handler ran for longer than timeoutMs, ${timeoutMs} ms`, { code: "timeout", outcome: "unknown" });
-        resolve(this.signal.aborted ? { error } : { error, isTimeout: true });
+        resolve(this.signal.aborted ? { error } : { error: this.refusal ?? error, isTimeout: true });
         this.isOver = true;
         this.controller.abort(error);
       });
@@ -141,7 +176,10 @@ export class JobRun<V> {
   private jobOf(value: V): Job<V> {
     const { place, claim } = this;
     const { scope } = this.registration;
-    const signalNow = (): AbortSignal => this.signal;
+    const signalNow = (): AbortSignal => {
+      this.hasShownSignal = true;
+      return this.signal;
+    };
     return {
       id: place.id,
       value,
@@ -153,7 +191,7 @@ export class JobRun<V> {
       complete: (body) => this.onComplete(body),
       fail: (reason) => this.onRequest(giveUp(place, explain(reason))),
       postpone: (delayMs) => {
-        checkDelay("the delay", delayMs);
+        checkDelay("the delay", typeof delayMs === "number" ? Math.max(0, Math.ceil(delayMs)) : delayMs);
         this.onRequest(postpone(place, delayMs));
       },
     };
@@ -183,6 +221,7 @@ export class JobRun<V> {
     // A commit may be repeated although its outcome is unknown, because the claim lets only one through.
     const waitsOut = (error: unknown): boolean => {
       doubt ??= error instanceof StoreError && error.outcome === "unknown" ? error : undefined;
+      this.refusal = isRefusedForNow(error) ? error : undefined;
       return task.waitsOut(error);
     };
     try {

@@ -2,11 +2,12 @@
  * A worker's time under one registration. It is a loop with one transaction under way at a time. That transaction ends the claims whose
  * handlers have finished since the last one, and claims jobs for the free seats. So the busier a worker is, the more jobs share a write.
  */
+import { hasServerCode } from "../calls/call-error.ts";
 import type { CallOptions } from "../calls/caller.ts";
-import { hasCode } from "../checks.ts";
-import type { Patience } from "../outlast.ts";
+import { hasCode, messageOf } from "../checks.ts";
+import { mayPass, type Patience } from "../outlast.ts";
 import { runtime } from "../runtime.ts";
-import { backOff, linkedTo, NEVER, waitFor } from "../waiting.ts";
+import { backOff, insist, linkedTo, NEVER, waitFor } from "../waiting.ts";
 import { type Compare, KV } from "../wire/etcd.ts";
 import { nameOf, RUNNING, type StoredPlace, VALUES } from "./layout.ts";
 import { Ledger } from "./ledger.ts";
@@ -42,6 +43,8 @@ export class Shift<V> {
   /** On the steady clock. */
   private censusAt = 0;
   private isStoreFull = false;
+  /** Servers may allow fewer operations than by default. */
+  private movesMax = MOVES_MAX;
   private wake = (): void => {};
   private released: Promise<void> | undefined;
 
@@ -66,26 +69,24 @@ export class Shift<V> {
     const { lease, scope } = registration;
     await this.startFollowing().catch((error: unknown) => this.onError(error));
     for (let failures = 0; !lease.signal.aborted && (!taking.aborted || ledger.holdsClaims);) {
-      const ends = ledger.next(this.isStoreFull);
+      const ends = ledger.next(this.movesMax, this.isStoreFull);
       try {
         await this.step(ends);
         failures = 0;
       } catch (error) {
-        if (!this.isStoreFull && hasCode(error, "no-space")) {
-          this.isStoreFull = true; // smaller steps may still fit
+        if (this.takesSmallerSteps(error)) {
           continue;
         }
         if (!lease.signal.aborted && error !== taking.reason && !this.employer.task.waitsOut(error)) {
           this.onError(error);
-          ledger.onSent(lease.signal.aborted ? [] : ends, []); // the other workers will find these jobs
+          ledger.drop(lease.signal.aborted ? [] : ends, messageOf(error));
         }
         await backOff(failures++, { endsAt: NEVER, signal: ledger.holdsClaims ? lease.signal : taking });
       }
     }
     if (lease.signal.aborted && !scope.core.closing.aborted) {
       scope.core.leases.delete(this);
-      ledger.onLeaseLost(lease.signal.reason.message);
-      this.released = this.employer.seats.drained().then(() => lease.release()); // others must not have the jobs while they may run
+      this.released = this.afterLoss(lease.signal.reason);
     }
   }
 
@@ -97,6 +98,30 @@ export class Shift<V> {
       .then(() => lease.release(options))
       .then(() => void scope.core.leases.delete(this));
     return this.released;
+  }
+
+  /**
+   * Others must not have the jobs while their handlers may run, so the lease stays until then. If its renewals have failed, no job is to
+   * blame. After an outage of the whole store, that still has the lease, and the jobs can be handed back.
+   */
+  private async afterLoss({ message, cause }: Error): Promise<void> {
+    const { seats, task } = this.employer;
+    const mayBeBlocked = cause === undefined && message.endsWith("in time");
+    this.ledger.onLeaseLost(mayBeBlocked ? `${message}. If a handler blocks the event loop, let it yield, or raise ttlSeconds` : message);
+    await seats.drained();
+    if (cause !== undefined) {
+      const bounds = { endsAt: NEVER, signal: task.stop };
+      await insist(() => this.handBackAll(bounds), bounds, mayPass).catch(() => undefined);
+    }
+    await this.registration.lease.release();
+  }
+
+  /** Whether the store may take less than it has just refused. */
+  private takesSmallerSteps(error: unknown): boolean {
+    const [wasFull, before] = [this.isStoreFull, this.movesMax];
+    this.isStoreFull ||= hasCode(error, "no-space");
+    this.movesMax = hasServerCode(error, "too-many-operations") ? Math.ceil(before / 2) : before;
+    return this.isStoreFull !== wasFull || this.movesMax !== before;
   }
 
   private async startFollowing(): Promise<void> {
@@ -129,12 +154,12 @@ export class Shift<V> {
     // Where claims are likely to be refused, they must not take the ends along.
     const mayClaim = !taking.aborted && !needsCensus && (ends.length === 0 || !(this.isStoreFull || this.limit !== undefined));
     const room = this.limit?.room() ?? { jobs: NEVER, waitMs: NEVER };
-    const count = mayClaim ? Math.min(seats.free, room.jobs, MOVES_MAX - ends.length) : 0;
+    const count = mayClaim ? Math.min(seats.free, room.jobs, this.movesMax - ends.length) : 0;
     if (count > 0 && picker.isStale(count)) {
       return await picker.refresh(count);
     }
     const isOwn = (id: string): boolean => this.ledger.has(id);
-    const { jobs, waitMs } = count > 0 ? picker.choose({ seats: count, isIdle: seats.isIdle, isOwn }) : { ...room, jobs: [] };
+    const { jobs, waitMs } = count > 0 ? picker.choose({ seats: count, mayRunAlone: seats.mayRunAlone, isOwn }) : { ...room, jobs: [] };
     if (ends.length + jobs.length > 0) {
       return await this.send(ends, jobs, jobs.length > 0 ? room.condition : undefined);
     }
@@ -206,7 +231,8 @@ export class Shift<V> {
   private begin(run: JobRun<V>, value: Uint8Array | undefined): void {
     const { place } = run;
     const { lease } = this.registration;
-    if (lease.signal.aborted || this.taking.aborted) {
+    const { seats } = this.employer;
+    if (lease.signal.aborted || this.taking.aborted || (runsAlone(place) && !seats.mayRunAlone)) {
       this.ledger.onEnded(place, handBack(place));
       return;
     }
@@ -214,19 +240,23 @@ export class Shift<V> {
       this.onError(error);
       return handBack(place);
     };
-    const ended = run.run(value).catch(onFailed);
     // After the lease has ended, the ledger must keep the job, to hand it back or to report it.
-    const recorded = ended.then((move) => void ((move !== undefined || !lease.signal.aborted) && this.ledger.onEnded(place, move)));
-    this.employer.seats.fill(recorded, runsAlone(place));
+    const record = (move: Move | undefined): void =>
+      void ((move !== undefined || !lease.signal.aborted) && this.ledger.onEnded(place, move));
+    seats.fill(() => run.run(value).catch(onFailed).then(record), runsAlone(place));
   }
 
   private async handBackAll(options: CallOptions): Promise<void> {
     const { registration, ledger } = this;
+    if (ledger.holdsClaims) {
+      await waitFor({ endsAt: runtime.steadyMs() }); // for handlers that are just returning
+    }
     if (registration.isInDoubt || this.censusAt === 0) {
       await this.takeCensus(options);
     }
     ledger.handBackAll();
-    for (let moves = ledger.next(); moves.length > 0; moves = ledger.next()) {
+    const next = (): readonly Move[] => ledger.next(this.movesMax, this.isStoreFull);
+    for (let moves = next(); moves.length > 0; moves = next()) {
       ledger.onSent(moves, (await registration.send(moves, options))?.isMade ?? []);
     }
   }

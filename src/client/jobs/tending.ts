@@ -6,7 +6,7 @@ import { commit } from "../store/commit.ts";
 import { readPages } from "../store/reads.ts";
 import { type KeyValue, KV } from "../wire/etcd.ts";
 import { asBuffer, spanAfter } from "../wire/keys.ts";
-import { FAILED, LATER, NOW, placesOf, RUNNING, type StoredPlace, timeText, turnAtUs, VALUES } from "./layout.ts";
+import { FAILED, LATER, NOW, placesOf, RUNNING, type StoredPlace, timeText, turnAtUs, VALUES, WORKERS } from "./layout.ts";
 import { MOVES_MAX, type Move, operationOf } from "./moves.ts";
 
 const PAGE_JOBS = 10 * MOVES_MAX;
@@ -23,7 +23,7 @@ export async function moveOne(
   }
   for (;;) {
     const job = await (mayWait ? find(scope, id, options) : readFirst(scope, [FAILED + id], options));
-    if (job === undefined || job.state === "running") {
+    if (job === undefined || (job.state === "running" && (await hasWorker(scope, job, options)))) {
       return false;
     }
     if ((await send(scope, [moveOf(job)], options)) === 1) {
@@ -58,6 +58,10 @@ export async function moveAll(
 async function send(scope: Scope<unknown>, moves: readonly Move[], options: RequestOptions): Promise<number> {
   const { responses } = await commit(scope, { success: moves.map((move) => operationOf(scope, move)) }, options);
   return responses.filter(({ responseTxn }) => responseTxn?.succeeded).length;
+}
+
+async function hasWorker(scope: Scope<unknown>, { worker }: StoredPlace, options: RequestOptions): Promise<boolean> {
+  return (await scope.core.caller.read(KV.range, { key: scope.key(WORKERS + worker), countOnly: true }, options)).count > 0;
 }
 
 /** An id tells where its job waits until the first try. A job that was put off since is searched for. */

@@ -19,6 +19,7 @@ const DEFAULT_TRIES = 5;
 const DEFAULT_RETRY_MS = 1000;
 /** An outage ends with the lease. A fence or a full store still renews that, so a worker that stops waits for them only this long. */
 const STOPPING_PATIENCE_MS = 5000;
+const REFUSAL_PAUSE_MS = { min: 1000, max: 600_000 };
 
 /** `scope` is that of the queue's keys. */
 type Assignment<V> = Pick<Task<V>, "home" | "handler"> & { readonly scope: Scope<V> };
@@ -45,6 +46,8 @@ class Worker<V> implements Employer<V> {
   /** Ends the taking of jobs for good. */
   private readonly stop: AbortController;
   private givesUpAt = NEVER;
+  /** On the steady clock: since when the store refuses the writes of handlers, and when that counts as over. */
+  private refusals = { since: 0, until: -NEVER };
   private hasMetStray = false;
 
   constructor({ scope, home, handler }: Assignment<V>, options: WorkOptions) {
@@ -52,12 +55,21 @@ class Worker<V> implements Employer<V> {
     const retryMs = checkWhole("retryMs", options.retryMs, 0) ?? DEFAULT_RETRY_MS;
     const timeoutMs = options.timeoutMs === undefined ? undefined : checkMs("timeoutMs", options.timeoutMs);
     this.scope = scope;
-    this.seats = new Seats(checkWhole("concurrency", options.concurrency, 1) ?? 1);
+    this.seats = new Seats(scope.core, checkWhole("concurrency", options.concurrency, 1) ?? 1);
     this.limit = checkWhole("limit", options.limit, 1);
     this.ttlSeconds = options.ttlSeconds;
     this.patience = new Patience(scope.core, `the worker of '${asBuffer(scope.prefix)}'`);
     this.stop = linkedTo(boundsOf({ signal: options.signal }).signal, scope.core.closing);
-    this.task = { home, handler, tries, retryMs, timeoutMs, stop: this.stop.signal, waitsOut: (error) => this.waitsOut(error) };
+    this.task = {
+      home,
+      handler,
+      tries,
+      retryMs,
+      timeoutMs,
+      stop: this.stop.signal,
+      waitsOut: (error) => this.waitsOut(error),
+      pauseMsAfterRefusal: () => this.pauseMsAfterRefusal(),
+    };
   }
 
   /** Resolves with the reason to stop, once all handlers have ended. Only the first round fails if no server listens. */
@@ -98,6 +110,15 @@ class Worker<V> implements Employer<V> {
       return runtime.steadyMs() < this.givesUpAt && this.patience.waitsOut(error);
     }
     return this.patience.waitsOut(error);
+  }
+
+  /** Such a job keeps its tries, but its effects repeat. So it waits as long as the refusals have lasted. */
+  private pauseMsAfterRefusal(): number {
+    const now = runtime.steadyMs();
+    const since = now > this.refusals.until ? now : this.refusals.since;
+    const pauseMs = Math.min(Math.max(now - since, REFUSAL_PAUSE_MS.min), REFUSAL_PAUSE_MS.max);
+    this.refusals = { since, until: now + 2 * pauseMs };
+    return pauseMs;
   }
 
   /** After `close` nothing is left to record, so a handler that ignores its signal is not waited for. */

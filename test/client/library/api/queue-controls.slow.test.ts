@@ -3,7 +3,7 @@
 import { deepEqual, equal, fail, match, ok, rejects, throws } from "node:assert/strict";
 import { once } from "node:events";
 import { connect as dial } from "node:net";
-import type { Job } from "../../../../src/client/index.ts";
+import { type Job, json } from "../../../../src/client/index.ts";
 import { ending, startProgram } from "../../../support/processes.ts";
 import { pause } from "../../../support/wait.ts";
 import { eventually, patient, program } from "../faults/cast.ts";
@@ -82,12 +82,81 @@ testCases("the controls of the work queue", {
     const handler = (job: Job<string>) => {
       throws(() => job.postpone(Number.NaN), /the delay is NaN/);
       throws(() => job.postpone(undefined as never), /the delay is undefined/);
-      return seen.push({ tries: job.tries, at: Date.now() }) <= 3 && job.postpone(150);
+      return seen.push({ tries: job.tries, at: Date.now() }) <= 3 && job.postpone(150.5);
     };
     await using _ = worker(queue, handler, { tries: 1 });
     await settles(queue);
     deepEqual([seen.map(({ tries }) => tries), reports(events, "job-failed")], [[1, 1, 1, 1], []]);
     ok(seen.slice(1).every(({ at }, before) => at - (seen[before]?.at ?? 0) >= 150));
+  },
+
+  async "a handler that throws or hangs after it has postponed its job has failed"(db) {
+    const queue = db.as(json<boolean>()).queue("q");
+    await db.transact((tx) => [true, false].map((hangs) => tx.add(queue, hangs)));
+    const handler = (job: Job<boolean>) => {
+      job.postpone(1);
+      return job.value ? new Promise(() => {}) : fail();
+    };
+    await using _ = worker(queue, handler, { tries: 1, timeoutMs: 100 });
+    await settles(queue, 2);
+  },
+
+  async "a job whose handler returns as the client closes is complete"(_, { client, servers }) {
+    const [other, handled] = [patient(servers.endpoints), gate()];
+    await client.queue("closing").add("");
+    const ended = other.queue("closing").work(async () => handled.open());
+    await handled.opened;
+    await Promise.all([other.close(), ended]);
+    deepEqual(await client.queue("closing").count(), EMPTY);
+  },
+
+  async "the job of a worker that is gone can be discarded"(db) {
+    const queue = db.queue("q");
+    const id = await queue.add("");
+    await db.delete(`q/waiting/now/${id}`);
+    await db.put(`q/running/00000000000000ab/${id}`, "1");
+    deepEqual([await queue.discard(id), await db.count()], [true, 0]);
+  },
+
+  async "a job that crashes a program which then closes its client still fails"(_, { client, servers }) {
+    await client.queue("crashing").add("");
+    const body = `process.on("uncaughtException", () => db.close());
+      await db.queue("crashing").work(() => new Promise(() => setTimeout(() => { throw new Error(); })), { tries: 1 });`;
+    for (const _crash of numbers(3)) {
+      await program(servers.endpoint(0), body);
+    }
+    await using last = worker(client.queue("crashing"), () => {}, { tries: 1 });
+    await settles(client.queue("crashing"), 1);
+    void last;
+  },
+
+  async "jobs that run alone do not run beside each other in one client"(db) {
+    const counts = { running: 0, most: 0 };
+    const handler = async () => {
+      counts.most = Math.max(counts.most, ++counts.running);
+      await pause(300);
+      counts.running--;
+    };
+    for (const name of ["a", "b"]) {
+      await db.put(`${name}/waiting/now/${await db.queue(name).add("")}`, "0,2");
+    }
+    await using _a = worker(db.queue("a"), handler);
+    await using _b = worker(db.queue("b"), handler);
+    await Promise.all([settles(db.queue("a")), settles(db.queue("b"))]);
+    equal(counts.most, 1);
+  },
+
+  async "a backlog goes on when the job that it waited for is discarded"(db) {
+    const [queue, finish, seen] = [db.queue("q"), gate(), [] as string[]];
+    await queue.add("long");
+    const suspect = await queue.add("");
+    await db.put(`q/waiting/now/${suspect}`, "0,2");
+    await atOnce(10, () => db.transact((tx) => numbers(60).map(() => tx.add(queue, ""))));
+    await using _ = worker(queue, ({ value }) => seen.push(value) && value === "long" && finish.opened, { concurrency: 10 });
+    await eventually("the long job", () => seen.length === 1);
+    await pause(200);
+    await queue.discard(suspect);
+    await eventually("the backlog", () => seen.length === 601).finally(finish.open);
   },
 
   async "a handler that runs too long fails its try, frees its seat, and cannot complete"(db) {

@@ -1,12 +1,12 @@
 // Only in a full run.
 /** The work queue in a store that is full. */
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { Client, ClientEvent, Job } from "../../../../src/client/index.ts";
 import { type Status, testOnBoth, withServers } from "../../../support/stores.ts";
 import { within } from "../../../support/wait.ts";
 import { atOnce } from "../api/cases.ts";
-import { reports, settles, worker } from "../api/workers.ts";
+import { numbers, reports, settles, worker } from "../api/workers.ts";
 import { eventually, patient } from "./cast.ts";
 
 const TINY = { settings: { quota_bytes: 128 * 1024 } };
@@ -49,7 +49,7 @@ test("a worker that starts in a full store drains it, though producers take all 
     equal(completed, added);
   }));
 
-test("in a full store, jobs fail with the start of their errors, and can be retried and discarded", () =>
+test("in a full store, jobs fail even without room for their errors, and can be retried and discarded", () =>
   withServers("Synod", { settings: { quota_bytes: 2 ** 19 } }, async (servers) => {
     const events: ClientEvent[] = [];
     await using db = patient(servers.endpoints, { observe: (event) => events.push(event) });
@@ -62,11 +62,41 @@ test("in a full store, jobs fail with the start of their errors, and can be retr
         await using _ = worker(queue, () => Promise.reject(error), { concurrency: 30, tries: 1 });
         await settles(queue, 1500);
       }
-      match((await queue.failed({ limit: 1 }).toArray())[0]?.error ?? "", /^ü long story/);
+      const errors = new Set((await queue.failed().toArray()).map((job) => job.error));
+      ok(errors.has("(store full)") && errors.isSubsetOf(new Set([error.message.slice(0, 1000), "(store full)"])));
       equal(await tend(), 1500);
     }
     ok(reports(events, "job-failed").every((message) => message.endsWith(error.message)));
     deepEqual([reports(events, "no-space"), await db.count({ prefix: "q/" })], [[], 0]);
+  }));
+
+test("a full store drains although some jobs leave large results", () =>
+  withServers("Synod", TINY, async (servers) => {
+    await using db = patient(servers.endpoints, { observe() {} });
+    const queue = db.queue("q");
+    let added = 0;
+    const produce = () => fits(queue.add(`${added}`.padEnd(100)).then(() => added++));
+    while (await produce()) {}
+    const handler = (job: Job<string>) => job.complete((tx) => Number(job.value) % 10 === 0 && tx.put(job.id, "x".repeat(1000)));
+    await using _ = worker(queue, handler, { concurrency: 5 });
+    for (const _attempt of numbers(200)) {
+      await produce();
+    }
+    await settles(queue);
+  }));
+
+test("a job whose own write finds no room keeps its tries, and runs when there is room", () =>
+  withServers("Synod", TINY, async (servers) => {
+    const events: ClientEvent[] = [];
+    await using db = patient(servers.endpoints, { observe: (event) => events.push(event) });
+    const queue = db.queue("q");
+    await atOnce(5, () => queue.add(""));
+    await fillUp(db);
+    await using _ = worker(queue, (job) => job.guard(db).put(`begun/${job.id}`, ""), { tries: 1, retryMs: 0 });
+    await eventually("each job to be refused twice", () => reports(events, "job-failed").length >= 10);
+    await db.deleteRange({ prefix: "filler/" });
+    await settles(queue);
+    ok(reports(events, "job-failed").length <= 20, "the jobs are put off");
   }));
 
 testOnBoth("a worker outlasts a store that other data has filled", SMALL, async (servers) => {
