@@ -94,7 +94,7 @@ export const PROMISES = [
   "an id adds its job only once",
   "add gives the id of the first job",
   "an id is forgotten after rememberSeconds",
-  "discard takes only jobs that wait or have failed",
+  "discard takes only jobs that no worker has",
   "retryAll and discardAll move all jobs, and count them",
   "count and failed show the queue",
   // The process

@@ -34,19 +34,24 @@ export async function handle(actor: Actor, job: Job<string>, worker: Worker): Pr
   await keep(actor, job, attempt);
   // Half of the handlers return at an abort. The others take no notice, like a process that slept through it.
   const leaves = actor.chance(0.5) && job.signal.aborted;
-  if (!leaves && actor.chance(0.3)) {
-    await putGuarded(actor, job, attempt);
-  }
+  const failure = !leaves && actor.chance(0.3) ? await putGuarded(actor, job, attempt) : undefined;
+  const refusal = ["refused", "no-space"].includes(codeOf(failure) ?? "") && actor.chance(0.5) ? (failure as Error) : undefined;
   const isBad = Number(job.value) % POISON === 0;
-  const way = leaves ? "returns" : isBad ? "throws" : actor.pick(actor.chance(0.7) ? USUAL_WAYS : RARE_WAYS);
+  const way = leaves ? "returns" : isBad || refusal !== undefined ? "throws" : actor.pick(actor.chance(0.7) ? USUAL_WAYS : RARE_WAYS);
   actor.say(`job ${job.id} ${way}`);
-  const end = await (hasTimedOut(actor, attempt) ? completeLate(actor, job, way) : finish(actor, job, attempt, way));
+  const asked = await (hasTimedOut(actor, attempt) ? completeLate(actor, job, way) : finish(actor, job, attempt, way));
+  const throwsToo = (way === "gives up" || way === "postpones") && actor.chance(0.3);
+  const end: End =
+    refusal !== undefined
+      ? { kind: "postponed", dueAtMs: runtime.wallMs() }
+      : throwsToo && way === "postpones"
+        ? { kind: "failed" }
+        : asked;
   const isStopped = end.kind === "failed" && worker.isStopping();
   const kind = job.signal.aborted ? "aborted" : isStopped ? "stopped" : undefined;
   attempt.end ??= { ...(kind === undefined ? end : { kind }), at: actor.now };
   attempt.isRunning = false;
-  const throwsToo = (way === "gives up" || way === "postpones") && actor.chance(0.3);
-  return way === "throws" || throwsToo ? new Error("the job is bad") : undefined;
+  return refusal ?? (way === "throws" || throwsToo ? new Error("the job is bad") : undefined);
 }
 
 /** The tries that count against the concurrency of this worker. */
@@ -183,20 +188,23 @@ async function completeLate(actor: Actor, job: Job<string>, way: Way): Promise<E
   return { kind: "failed" };
 }
 
-async function putGuarded(actor: Actor, job: Job<string>, attempt: Try): Promise<void> {
+/** Resolves with its error, if any. */
+async function putGuarded(actor: Actor, job: Job<string>, attempt: Try): Promise<unknown> {
   const [key, options] = [`progress/${job.id}`, actor.bounds()];
-  await write(actor, { name: "put under a claim", key, options, explains: mayBeLost(actor, job, attempt) }, (mint) =>
+  const result = await write(actor, { name: "put under a claim", key, options, explains: mayBeLost(actor, job, attempt) }, (mint) =>
     job.guard(actor.store).put(
       key,
       mint((version) => demandClaim(actor, attempt, version)),
       options,
     ),
   );
+  return result.ok ? undefined : result.error;
 }
 
 async function complete(actor: Actor, job: Job<string>, attempt: Try): Promise<void> {
-  const { history } = actor;
+  const { history, weather, now: from } = actor;
   const key = RESULTS + job.id;
+  attempt.mayBeRefused = () => weather.had(from, "fence", "alarm", "full");
   const onApplied = (version: Version): void => {
     const [before, after] = [version.revision - 1, version.revision].map((revision) => history.entry(VALUES + job.id, revision));
     actor.demand("no job is completed twice", before !== undefined && after === undefined, `${key} at revision ${version.revision}`);

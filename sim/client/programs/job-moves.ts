@@ -27,7 +27,8 @@ export function judgeMoves(stage: Stage): void {
     }
     const step = { ...move, before, text };
     if (after === undefined) {
-      (before.state === "running" ? judgeCompletion : judgeDiscard)(stage, step);
+      const isOrphan = !stage.jobs.isHeld(before, revision - 1) && isOrdered(stage, "discard", step);
+      (before.state === "running" && !isOrphan ? judgeCompletion : judgeDiscard)(stage, step);
     } else if (before.state === "waiting") {
       judgeClaim(stage, step, after);
       const due = dueAtMs.get(`${id} ${before.revision}`);
@@ -64,9 +65,11 @@ function judgeRelease(stage: Stage, step: Step, after: Place): void {
   const wasLost = history.of(WORKERS + leaseOf(before)).some((one) => one.revision < revision && one.entry === undefined); // a restore may undo it
   const ends = jobs.triesOf(before).flatMap(({ end }) => (isHeld && end !== undefined && end.at <= at ? end : []));
   const isHandedBack = isHeld && mayHandBack(stage, step);
+  const isRefused = ends.length > 0 && jobs.triesOf(before).some(({ mayBeRefused }) => mayBeRefused?.());
   const allowed = [
     ...(wasLost ? [afterLoss(before)] : []),
     ...ends.flatMap((end) => afterEnd(before, end)),
+    ...(isRefused ? afterEnd(before, { kind: "postponed", dueAtMs: 0 }) : []),
     ...(isHandedBack ? [handedBack(before)] : []),
   ];
   const text = `${step.text}, and not to [${allowed.map(textOf)}]`;
@@ -85,10 +88,10 @@ function judgeRelease(stage: Stage, step: Step, after: Place): void {
   cluster.tally.add("job handed back", Number(isHandedBack && isAmong(after, [handedBack(before)])));
 }
 
-/** A store without room may keep only the start of an error. */
+/** A store without room may keep no error. */
 function isKeptAs({ troubles }: Stage, reason: string, error: string): boolean {
   const mayCut = troubles.some(({ kind }) => kind === "full" || kind === "alarm");
-  return error === reason || (mayCut && error !== "" && reason.startsWith(error));
+  return error === reason || (mayCut && error === "(store full)");
 }
 
 function judgeCompletion(stage: Stage, { id, revision, before, text }: Step): void {

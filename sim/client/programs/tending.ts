@@ -5,7 +5,7 @@ import { type Move, type Order, STATES, VALUES } from "../world/jobs.ts";
 import { type Call, call, type Result } from "./call.ts";
 import { queueOf } from "./producers.ts";
 
-export const DISCARDS = "discard takes only jobs that wait or have failed";
+export const DISCARDS = "discard takes only jobs that no worker has";
 const SHOWS = "count and failed show the queue";
 const MOVES_ALL = "retryAll and discardAll move all jobs, and count them";
 
@@ -70,7 +70,7 @@ export async function moveAll(actor: Actor): Promise<void> {
   );
   if (result.ok && history.restored <= result.floor) {
     const { floor, value: count } = result;
-    const moved = jobs.moves(floor).filter((move) => move.from.places[0]?.state === state && isDoneBy(verb, move)).length;
+    const moved = jobs.moves(floor).filter((move) => move.from.places[0]?.state === state && isDoneBy(actor, verb, move)).length;
     const isAlone = jobs.orders.filter(({ doneAt }) => doneAt > floor).length === 1;
     const left = jobs.places(state).filter(({ revision }) => revision <= floor).length;
     const isRight = left === 0 && (isAlone ? count === moved : count <= moved);
@@ -90,7 +90,7 @@ async function moveOne(actor: Actor, verb: Order["verb"], id: string): Promise<v
     const isAbsent = (revision: number): boolean =>
       states.every((state) => stage.jobs.places(state, revision).every((job) => job.id !== id));
     const isRight = result.value
-      ? stage.jobs.moves(floor).some((move) => move.id === id && isDoneBy(verb, move))
+      ? stage.jobs.moves(floor).some((move) => move.id === id && isDoneBy(actor, verb, move))
       : history.some(floor, isAbsent);
     actor.demand(verb === "retry" ? "an acknowledged write is applied" : DISCARDS, isRight, `${verb} ${id} says ${result.value}`);
   }
@@ -105,7 +105,10 @@ async function give<T>(actor: Actor, what: Pick<Order, "verb" | "target">, how: 
   return result;
 }
 
-function isDoneBy(verb: Order["verb"], { from, to }: Move): boolean {
-  const [before, after] = [from.places[0]?.state, to.places[0]?.state];
-  return verb === "retry" ? before === "failed" && after === "waiting" : before !== "running" && after === undefined;
+function isDoneBy({ stage: { jobs } }: Actor, verb: Order["verb"], { from, to, revision }: Move): boolean {
+  const [place] = from.places;
+  const [before, after] = [place?.state, to.places[0]?.state];
+  return verb === "retry"
+    ? before === "failed" && after === "waiting"
+    : after === undefined && !(place?.state === "running" && jobs.isHeld(place, revision - 1));
 }

@@ -53,6 +53,8 @@ export type Try = {
   /** On the steady clock of its client. */
   readonly timesOutAt: number;
   isRunning: boolean;
+  /** Whether a fence or a full store may have refused its `complete`. */
+  mayBeRefused?: () => boolean;
   end?: End & { readonly at: number };
 };
 
