@@ -140,8 +140,8 @@ export class Head {
   }
 
   private async fill(count: number): Promise<void> {
-    while (this.lacks(count)) {
-      await this.readPage(count);
+    for (let limit = count; this.lacks(count); limit = Math.min(2 * limit, PAGE_JOBS)) {
+      await this.readPage(limit); // stray keys may fill it
     }
   }
 
