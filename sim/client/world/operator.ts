@@ -81,13 +81,9 @@ const TOGGLES: Partial<Record<Trouble["kind"], Toggle>> = {
   alarm: toggleAlarm(AlarmType.NOSPACE, 1n),
 };
 
-/** A server that has not heard of NOSPACE answers that there is nothing to end. So a read makes it catch up first. */
 function toggleAlarm(alarm: AlarmType, memberID: bigint): Toggle {
-  return async ({ site: { api } }, via, isOn) => {
-    const read = isOn ? undefined : await api.call(via, KV.method.range, { key: utf8Encode(ROOT) }, BOUNDS);
-    const action = isOn ? Action.ACTIVATE : Action.DEACTIVATE;
-    return read?.ok === false ? read : await api.call(via, Maintenance.method.alarm, { action, alarm, memberID }, BOUNDS);
-  };
+  return ({ site: { api } }, via, isOn) =>
+    api.call(via, Maintenance.method.alarm, { action: isOn ? Action.ACTIVATE : Action.DEACTIVATE, alarm, memberID }, BOUNDS);
 }
 
 /** A call without an answer could begin the trouble at any later time, so the operator then goes on ending it. */

@@ -141,6 +141,14 @@ test("an alarm that an operator raises stops the puts on every server until it i
   equal(await cluster.outcomeOf(cluster.put(1, "k", "v")), "ok");
 });
 
+test("a server without a quorum does not answer that it has disarmed an alarm", async () => {
+  const cluster = await TestCluster.started(3);
+  cluster.kill(1);
+  cluster.kill(2);
+  await cluster.run(5000);
+  equal(await alarmsOf(cluster, wire.AlarmRequest_AlarmAction.DEACTIVATE), GRPC_STATUS.UNAVAILABLE);
+});
+
 /** Makes a streaming call over a socket: the messages of its answer as they come. */
 async function open(t: TestContext, services: Handlers, path: string) {
   const server = new GrpcServer(services);

@@ -58,8 +58,8 @@ async function setAlarm(server: MaintenanceBackend, { action, memberID, alarm }:
     const text = "Only NOSPACE can be raised by hand. Servers raise CORRUPT when their data differs. To stop writes, run `synod fence`.";
     throw new Refusal({ status: GRPC_STATUS.UNIMPLEMENTED, text });
   }
-  if (isFence && !isRaised) {
-    await client.catchUp(); // a server that is cut off must not answer that there was no fence
+  if (!isRaised && (isFence || alarm === AlarmType.NOSPACE)) {
+    await client.catchUp(); // a server that is cut off must not answer that there was no alarm
   }
   const stands = isFence ? server.store.isFenced : server.store.stats().alarms.includes(memberID);
   if (
