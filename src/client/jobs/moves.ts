@@ -105,11 +105,13 @@ export function briefly(move: Move): Move {
   return move.to?.state === "failed" ? { ...move, to: { ...move.to, error: BRIEF_ERROR, failedAtMs: undefined } } : move;
 }
 
-/** A move as one operation of a transaction. Its response says whether it was made. */
-export function operationOf(scope: Scope<unknown>, { from, to }: Move): Operation {
+/** A move as one operation of a transaction. Its response says whether it was made, and with `readsValue` ends with the job's value. */
+export function operationOf(scope: Scope<unknown>, { from, to }: Move, readsValue = false): Operation {
   const key = scope.key(from.name);
-  const arrival = to === undefined ? { requestDeleteRange: { key: scope.key(VALUES + from.id) } } : { requestPut: pairOf(scope, to) };
-  return { requestTxn: { compare: [writtenAt(key, from.revision)], success: [{ requestDeleteRange: { key } }, arrival] } };
+  const value = () => ({ key: scope.key(VALUES + from.id) });
+  const arrival = to === undefined ? { requestDeleteRange: value() } : { requestPut: pairOf(scope, to) };
+  const success = [{ requestDeleteRange: { key } }, arrival, ...(readsValue ? [{ requestRange: value() }] : [])];
+  return { requestTxn: { compare: [writtenAt(key, from.revision)], success } };
 }
 
 function move(kind: Move["kind"], from: StoredPlace, target?: Target): Move {

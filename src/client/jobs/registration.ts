@@ -17,8 +17,8 @@ import { RUNNING, WORKERS } from "./layout.ts";
 import { MOVES_MAX, type Move, operationOf } from "./moves.ts";
 import { Roster } from "./roster.ts";
 
-/** Which moves of a transaction the store has made. */
-export type Verdict = { readonly revision: number; readonly isMade: readonly boolean[] };
+/** Which moves of a transaction the store has made. If it had only one claim, as its last move, `value` is that job's. */
+export type Verdict = { readonly revision: number; readonly isMade: readonly boolean[]; readonly value: Uint8Array | undefined };
 /** The names of the workers and the keys under `running/`, at one revision. */
 export type Census = { readonly workers: ReadonlySet<string>; readonly claims: readonly KeyValue[] };
 
@@ -85,12 +85,13 @@ export class Registration<V> {
   /** Sends moves in one transaction. Undefined if `condition` does not hold. */
   async send(moves: readonly Move[], options: CallOptions, condition?: Compare): Promise<Verdict | undefined> {
     const { scope, guard } = this;
-    const hasClaims = moves.some(({ kind }) => kind === "claim");
+    const firstClaim = moves.findIndex(({ kind }) => kind === "claim");
+    const hasClaims = firstClaim >= 0;
     assert(moves.length <= MOVES_MAX, "the moves fit into a transaction");
     assert(!(hasClaims && this.isInDoubt), "a worker claims only while it knows its claims");
     const txn = {
       compare: [...(hasClaims ? [writtenAt(guard.key, this.writtenAt)] : []), ...(condition === undefined ? [] : [condition])],
-      success: moves.map((move) => operationOf(scope, move)),
+      success: moves.map((move, at) => operationOf(scope, move, at === firstClaim && at === moves.length - 1)),
       failure: [{ requestRange: { key: guard.key } }],
     };
     const sentAt = runtime.steadyMs();
@@ -102,7 +103,8 @@ export class Registration<V> {
     this.isInDoubt &&= !hasClaims;
     this.roster.onWritten(runtime.steadyMs() - sentAt);
     if (succeeded) {
-      return { revision: header.revision, isMade: responses.map(({ responseTxn }) => responseTxn?.succeeded === true) };
+      const value = responses.at(-1)?.responseTxn?.responses.at(-1)?.responseRange?.kvs[0]?.value;
+      return { revision: header.revision, isMade: responses.map(({ responseTxn }) => responseTxn?.succeeded === true), value };
     }
     const before = this.writtenAt;
     this.writtenAt = responses[0]?.responseRange?.kvs[0]?.modRevision ?? before; // a write of `endDoubt` may have come late

@@ -188,7 +188,7 @@ export class Shift<V> {
     const { registration, ledger } = this;
     const claims = jobs.map((job) => claim(job, registration.name));
     const sent = registration.send([...ends, ...claims], { signal: registration.lease.signal }, condition);
-    const values = this.readValues(jobs);
+    const values = jobs.length > 1 ? this.readValues(jobs) : undefined;
     const verdict = await sent;
     if (verdict === undefined || verdict.isMade.slice(ends.length).includes(true)) {
       this.limit?.onOutdated();
@@ -205,18 +205,18 @@ export class Shift<V> {
     if (won > 0) {
       this.isStoreFull = false;
       this.employer.patience.reset();
-      const stored = await values;
+      const stored = values === undefined ? [verdict.value] : await values;
       runs.forEach((run, at) => void (run && this.begin(run, stored[at])));
     }
   }
 
-  /** A job's value never changes, so it is read while the claim travels. If that fails, each try reads its own. */
+  /** Many values may be too large for the answer of a write, so they are read while it travels. If that fails, each try reads its own. */
   private async readValues(jobs: readonly StoredPlace[]): Promise<ReadonlyArray<Uint8Array | undefined>> {
     const { scope } = this.registration;
     const success = jobs.map(({ id }) => ({ requestRange: { key: scope.key(VALUES + id) } }));
     try {
-      const answer = jobs.length === 0 ? undefined : await scope.core.caller.read(KV.txn, { success }, { signal: this.taking });
-      return answer?.responses.map(({ responseRange }) => responseRange?.kvs[0]?.value) ?? [];
+      const answer = await scope.core.caller.read(KV.txn, { success }, { signal: this.taking });
+      return answer.responses.map(({ responseRange }) => responseRange?.kvs[0]?.value);
     } catch {
       return [];
     }
