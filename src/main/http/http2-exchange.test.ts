@@ -87,10 +87,17 @@ test("the watches of one connection have one owner, and each gets its long event
   }
 });
 
-test("a port that wants certificates wants them for HTTP/2, too", async (t) => {
-  const session = await connectHttp2(t, (await serve(t, "proved")).port);
-  equal((await askHttp2(session, "/v3/kv/range")).status, 401);
-  equal((await askHttp2(session, "/version", { method: "GET" })).status, 401);
+test("a port that wants certificates wants them for HTTP/2, too, and ends the connection", async (t) => {
+  const { port } = await serve(t, "proved");
+  for (const [path, method] of [
+    ["/v3/kv/range", "POST"],
+    ["/version", "GET"],
+  ] as const) {
+    const session = await connectHttp2(t, port);
+    const ended = once(session, "goaway");
+    equal((await askHttp2(session, path, { method })).status, 401);
+    await ended;
+  }
 });
 
 test("a watch that is not read holds up no other request, goes on when it is, and hears of its reset", async (t) => {

@@ -157,6 +157,7 @@ function runSeed(seed: number): { readonly events: number; readonly compacted: n
   const prng = seedPrng(seed);
   const world = new World(seed % 2 === 0 ? undefined : nextInt(prng, 1, 10)); // the live walk lags in every other run
   const model = new Model(SESSION_LIMITS.sessions);
+  model.level = world.level;
   const clients: { readonly client: Client; readonly from: number }[] = [];
   for (let batch = 0; batch < 150; batch++) {
     if (nextChance(prng, 0.3)) {
