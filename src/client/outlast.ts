@@ -5,7 +5,6 @@ import { causeCodesOf, DATA_IN_QUEUE, hasServerCode, isProofRefused, serverCodeO
 import type { Caller } from "./calls/caller.ts";
 import { LOOKING_UP } from "./calls/line.ts";
 import { hasCode, isPassing, isRefusedByAll } from "./checks.ts";
-import type { Core } from "./core.ts";
 import { StoreError } from "./error.ts";
 import { type Bounds, insist, keepAlive, NEVER } from "./waiting.ts";
 
@@ -45,9 +44,12 @@ export function despiteSlowStart<T>(caller: Caller, ask: () => Promise<T>, bound
   return keepAlive(insist(ask, caller.withDeadline(bounds), (error) => isSlowToConnect(error) && !isTurnedAway(error)));
 }
 
+/** See `Core.warn`. */
+type Reporter = { warn(thrown: unknown): void };
+
 /** Decides for one loop which failures it waits out, and tells the user once of each spell of refusals. */
 export class Patience {
-  private readonly core: Pick<Core, "warn">;
+  private readonly core: Reporter;
   /** Names the loop, as in "the worker of 'mails/'". */
   private readonly subject: string;
   /** The codes that the user was told of in this spell. */
@@ -55,7 +57,7 @@ export class Patience {
   /** Whether the store has shown that the loop's address and certificate are right. */
   private hasStarted = false;
 
-  constructor(core: Pick<Core, "warn">, subject: string) {
+  constructor(core: Reporter, subject: string) {
     this.core = core;
     this.subject = subject;
   }

@@ -1,5 +1,4 @@
 import type { Caller } from "../client/calls/caller.ts";
-import { StoreClient } from "../client/client.ts";
 import { readContexts } from "../connect/contexts.ts";
 import { EXIT } from "../terminal/errors.ts";
 import { type Flags, oneOf } from "../terminal/flags.ts";
@@ -120,7 +119,7 @@ async function keysFor(job: Job, flags: Flags, prefix: string): Promise<readonly
 
 async function queuesFor(job: Job, flags: Flags, prefix: string): Promise<readonly string[]> {
   const caller = await callerOf(job, flags);
-  return await queuesUnder(new StoreClient(caller), prefix, { signal: AbortSignal.timeout(caller.settings.timeoutMs) });
+  return await queuesUnder(caller, prefix, { signal: AbortSignal.timeout(caller.settings.timeoutMs) });
 }
 
 async function callerOf({ program, dial }: Job, flags: Flags): Promise<Caller> {

@@ -41,7 +41,9 @@ async function namesOf({ args, flags, client }: StoreJob): Promise<readonly stri
     return args;
   }
   const onNarrowed = (user: string): void => note(narrowedText(user));
-  const found = await Promise.all((args.length === 0 ? [""] : args).map((prefix) => queuesUnder(client, prefix, { onNarrowed })));
+  const found = await Promise.all(
+    (args.length === 0 ? [""] : args).map((prefix) => queuesUnder(client.core.caller, prefix, { onNarrowed })),
+  );
   return found.flat();
 }
 
