@@ -47,7 +47,7 @@ const retry: Command = {
 const discard: Command = {
   name: "discard",
   needs: "store",
-  summary: "delete a job that has failed or waits",
+  summary: "delete a job that no worker has",
   args: JOB,
   flags: {
     "--all <failed|waiting>": "delete all failed jobs, or all waiting jobs",
