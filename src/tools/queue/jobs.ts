@@ -66,7 +66,9 @@ async function discardAll(job: StoreJob, name: string, state: "failed" | "waitin
   const count = (await queue.count())[state];
   const jobs = counted(count, `${state} job`);
   if (isSet(job.flags, "dryRun")) {
-    await (count === 0 && checkName(job));
+    if (count === 0) {
+      await checkName(job);
+    }
     return await job.show({ simple: () => [`would discard ${jobs}`], json: () => ({ wouldDiscard: count }) });
   }
   if (count === 0) {
@@ -78,7 +80,9 @@ async function discardAll(job: StoreJob, name: string, state: "failed" | "waitin
 }
 
 async function report(job: StoreJob, verb: "retried" | "discarded", count: number): Promise<void> {
-  await (count === 0 && checkName(job));
+  if (count === 0) {
+    await checkName(job);
+  }
   await job.show({ simple: () => [`${verb} ${counted(count, "job")}`], json: () => ({ [verb]: count }) });
 }
 
