@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Store } from "../../core/kv/store.ts";
 import { bytes, put, run } from "../../core/kv/testing/kit.ts";
+import { LocalClient, type LocalOptions } from "../rpc/local-client.ts";
 import { turnsOf } from "../rpc/turns.ts";
-import { LocalClient, type LocalOptions } from "./local-client.ts";
 import { LockQueue } from "./lock/lock-queue.ts";
 
 /** `read` begins behind other work. Then the holder of the election `e` proclaims, and its earlier version is compacted and freed. */

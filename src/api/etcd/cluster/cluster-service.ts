@@ -4,10 +4,10 @@ import type { ServerConfig } from "../../../core/server/terms/config.ts";
 import type { Address } from "../../../paxos/terms/ids.ts";
 import type { MembershipChange } from "../../../paxos/terms/message.ts";
 import { Cluster, Maintenance, type MemberAddRequest, type MemberUpdateRequest } from "../../gen/etcd/rpc_pb.ts";
+import { inSteps, type LocalClient, type LocalOptions } from "../../rpc/local-client.ts";
 import { decode } from "../../rpc/messages.ts";
 import type { Rpc, RpcOptions } from "../../rpc/rpc.ts";
 import { headerOf } from "../header.ts";
-import { inSteps, type LocalClient, type LocalOptions } from "../local-client.ts";
 import { isLearner, type Member, type MemberConfig, memberFields, membersOf, paxosAddressOf } from "./members.ts";
 import { type RefusalKind, refused, timedOut } from "./refusals.ts";
 

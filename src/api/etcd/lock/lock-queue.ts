@@ -12,10 +12,10 @@ import type { Command } from "../../../core/kv/operations/command.ts";
 import type { Reply } from "../../../core/kv/operations/reply.ts";
 import { StoreError } from "../../../core/server/terms/store-error.ts";
 import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import type { LocalClient } from "../../rpc/local-client.ts";
 import { checkName } from "../../rpc/request-bounds.ts";
 import type { RpcOptions } from "../../rpc/rpc.ts";
 import { ofKvError, ofStoreError, Refusal } from "../../rpc/terms/etcd-errors.ts";
-import type { LocalClient } from "../local-client.ts";
 
 /** A contender's key, as one call wrote it. */
 export type Place = Pick<Pair, "key" | "lease" | "createRevision" | "modRevision">;

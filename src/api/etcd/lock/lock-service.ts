@@ -4,10 +4,10 @@ import { EMPTY_BYTES } from "../../../base/bytes.ts";
 import { type LeaseId, leaseId, NO_LEASE } from "../../../core/kv/model.ts";
 import type { Random } from "../../../core/ports/random.ts";
 import { Lock } from "../../gen/etcd/lock_pb.ts";
+import { inSteps, type LocalClient, type LocalOptions } from "../../rpc/local-client.ts";
 import type { Rpc } from "../../rpc/rpc.ts";
 import { headerOf } from "../header.ts";
 import { drawLeaseId } from "../lease/lease-service.ts";
-import { inSteps, type LocalClient, type LocalOptions } from "../local-client.ts";
 import { applied, LockQueue, lockDoor } from "./lock-queue.ts";
 
 /** The lease of a call that names none, as in etcd. */

@@ -6,10 +6,10 @@
 import { FIRST_KEY, OPEN_END, REVISION_NOW } from "../../../core/kv/model.ts";
 import { compactRevisionOf, PairsHash } from "../../../core/kv/versions/pairs-hash.ts";
 import { Maintenance } from "../../gen/etcd/rpc_pb.ts";
+import { inSteps, type LocalClient, type LocalOptions } from "../../rpc/local-client.ts";
 import { numberOf } from "../../rpc/messages.ts";
 import type { Rpc } from "../../rpc/rpc.ts";
 import { headerOf } from "../header.ts";
-import { inSteps, type LocalClient, type LocalOptions } from "../local-client.ts";
 
 /** Both calls answer from this server's own state, without a quorum. */
 export function hashService(options: LocalOptions): readonly Rpc[] {

@@ -7,10 +7,10 @@ import type { ServerStatus } from "../../../core/server/status.ts";
 import type { ServerConfig } from "../../../core/server/terms/config.ts";
 import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
 import { AlarmRequest_AlarmAction as Action, type AlarmRequest, AlarmType, Maintenance } from "../../gen/etcd/rpc_pb.ts";
+import { inSteps, type LocalClient, type LocalOptions } from "../../rpc/local-client.ts";
 import { cold, type Rpc } from "../../rpc/rpc.ts";
 import { ofKvError, Refusal } from "../../rpc/terms/etcd-errors.ts";
 import { headerOf, memberIdOf } from "../header.ts";
-import { inSteps, type LocalClient, type LocalOptions } from "../local-client.ts";
 
 /** The version of etcd whose API this is. Clients parse it to decide which calls they may use: 3.7 has RangeStream. */
 export const ETCD_VERSION = "3.7.0";

@@ -17,15 +17,15 @@ import type { Interest } from "../../core/server/watch/interest.ts";
 import type { WatchClient, Watcher } from "../../core/server/watch/watcher.ts";
 import type { Caller } from "../../grpc/terms/caller.ts";
 import { GRPC_STATUS } from "../../grpc/terms/status.ts";
-import { type Call, REQUEST_MS_MAX } from "../rpc/calls.ts";
-import type { CallOptions } from "../rpc/handlers.ts";
-import { checkLapse } from "../rpc/lapse.ts";
-import type { LongAnswer } from "../rpc/long/long-answer.ts";
-import { type ColdOptions, cold, type Rpc } from "../rpc/rpc.ts";
-import { ofKvError, ofStoreError, Refusal, stopped } from "../rpc/terms/etcd-errors.ts";
-import type { Failure } from "../rpc/terms/failure.ts";
-import { turnsOf } from "../rpc/turns.ts";
-import type { Right, Who } from "../rpc/who.ts";
+import { type Call, REQUEST_MS_MAX } from "./calls.ts";
+import type { CallOptions } from "./handlers.ts";
+import { checkLapse } from "./lapse.ts";
+import type { LongAnswer } from "./long/long-answer.ts";
+import { type ColdOptions, cold, type Rpc } from "./rpc.ts";
+import { ofKvError, ofStoreError, Refusal, stopped } from "./terms/etcd-errors.ts";
+import type { Failure } from "./terms/failure.ts";
+import { turnsOf } from "./turns.ts";
+import type { Right, Who } from "./who.ts";
 
 const CANCELLED = { status: GRPC_STATUS.CANCELLED, text: "etcdserver: request canceled", trailers: [] };
 
