@@ -58,6 +58,8 @@ export class Model {
   readonly sessions = new Map<number, Session>();
   /** The slot that granted each lease. */
   readonly leases = new Map<LeaseId, number>();
+  /** The limit of each prefix that has one, by its name. */
+  readonly prefixQuotas = new Map<string, number>();
   /** Requests that ran, were answered from their session, or were turned away by it; and sessions that expired. */
   readonly counts = { executed: 0, repeated: 0, turnedAway: 0, expired: 0 };
   /** The cluster's level at the slot of the next request. */
@@ -217,6 +219,13 @@ export class Model {
         this.quotaBytes = command.bytes;
         this.quotaCountsHistory = command.countsHistory === true;
         this.refusedBytes = 0;
+        return { kind: "quotaSet", revision };
+      case "setPrefixQuota":
+        if (command.limitBytes === undefined) {
+          this.prefixQuotas.delete(nameOf(command.prefix));
+        } else {
+          this.prefixQuotas.set(nameOf(command.prefix), command.limitBytes);
+        }
         return { kind: "quotaSet", revision };
       case "setAlarm":
       case "setFence":

@@ -1,5 +1,7 @@
 /** Describes the commands in a batch or a Forward, such as `put k = "a"`. It must never throw on malformed bytes. */
+
 import { unreachable } from "../../src/base/assert.ts";
+import { quotedBytes } from "../../src/base/byte-string.ts";
 import { MalformedBytes } from "../../src/base/bytes.ts";
 import { utf8Decode } from "../../src/base/utf8.ts";
 import { type Compare, NO_SESSION, type Operation } from "../../src/core/kv/model.ts";
@@ -58,6 +60,8 @@ function describeCommand(command: Command): string {
       return `close session ${command.session}`;
     case "setQuota":
       return `set the quota to ${command.bytes} bytes`;
+    case "setPrefixQuota":
+      return `set the quota of ${quotedBytes(command.prefix)} to ${command.limitBytes ?? "no limit"}`;
     case "setFence":
       return `${command.isRaised ? "raise" : "lift"} the fence`;
     case "setAlarm":

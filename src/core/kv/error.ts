@@ -4,6 +4,7 @@
  */
 import { MalformedBytes } from "../../base/bytes.ts";
 import { AUTH_ERROR_TEXTS, type AuthErrorKind } from "./auth/errors.ts";
+import { PREFIX_QUOTAS_MAX } from "./limits.ts";
 
 export type KvErrorKind =
   | AuthErrorKind
@@ -28,10 +29,18 @@ export type KvErrorKind =
   | "lease-exists"
   | "lease-ttl-too-large"
   | "too-many-leases"
-  | "fenced";
+  | "fenced"
+  | "prefix-full"
+  | "too-many-quotas";
 
 /** A refusal. If a limit was exceeded, `limit` and `size` give that limit and the actual size; otherwise both are 0. */
-export type KvError = { readonly kind: KvErrorKind; readonly limit: number; readonly size: number };
+export type KvError = {
+  readonly kind: KvErrorKind;
+  readonly limit: number;
+  readonly size: number;
+  /** Only "prefix-full" has one, and only with a size. */
+  readonly prefix?: Uint8Array;
+};
 
 /** Position is the number in the codec: only add at the end. */
 export const KINDS: readonly KvErrorKind[] = [
@@ -58,6 +67,8 @@ export const KINDS: readonly KvErrorKind[] = [
   "too-many-leases",
   ...(Object.keys(AUTH_ERROR_TEXTS) as AuthErrorKind[]),
   "fenced",
+  "prefix-full",
+  "too-many-quotas",
 ];
 
 const TEXTS: Readonly<Record<KvErrorKind, string>> = {
@@ -84,6 +95,8 @@ const TEXTS: Readonly<Record<KvErrorKind, string>> = {
   "lease-ttl-too-large": "etcdserver: too large lease TTL",
   "too-many-leases": "etcdserver: mvcc: database space exceeded",
   fenced: "etcdserver: corrupt cluster",
+  "prefix-full": "etcdserver: mvcc: database space exceeded",
+  "too-many-quotas": `there are ${PREFIX_QUOTAS_MAX} quotas, which is the limit; remove some`,
 };
 
 export function kvError(kind: KvErrorKind, limit = 0, size = 0): KvError {

@@ -27,6 +27,9 @@ import type { ReplySink } from "./operations/reply.ts";
 import type { ClientSessions } from "./sessions/session-table.ts";
 import type { Gap } from "./versions/left-values.ts";
 import type { Positions } from "./versions/positions.ts";
+import type { PrefixQuota, PrefixQuotas } from "./versions/prefix-quotas.ts";
+
+export type { PrefixQuota };
 
 /** A range read that runs in slices, all at one revision. It fails if that revision is compacted meanwhile. */
 export interface RangeScan {
@@ -307,6 +310,9 @@ export interface KvStore {
   walkKeys(from: Uint8Array, rangeEnd: Uint8Array): KeyWalk;
   /** The versions of a key below revision `before`, newest first. Read them before the store is called again. */
   versionsOf(key: Uint8Array, before: number): Iterable<KeyVersion>;
+
+  /** The quotas of prefixes: changed by commands alone. */
+  readonly quotas: Pick<PrefixQuotas, "all" | "get">;
 
   readonly leases: Leases;
   /** The keys attached to a lease, at most `most` of them. */

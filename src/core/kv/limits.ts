@@ -39,6 +39,10 @@ export const QUOTA_SHARE_HIGH = 0.8;
 /** The replicated bytes charged for one version beyond its key and value: roughly its cost in memory. */
 export const VERSION_OVERHEAD_BYTES = 96;
 
+/** The most quotas of prefixes, and the longest prefix of one. Together they bound the memory, and the depth of nesting. */
+export const PREFIX_QUOTAS_MAX = 16_384;
+export const PREFIX_BYTES_MAX = 512;
+
 /** The replicated bytes that a lease counts: about its cost in the coordinator's memory, so that the quota bounds grants as well. */
 export const LEASE_OVERHEAD_BYTES = 256;
 /**

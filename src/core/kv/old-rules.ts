@@ -29,6 +29,8 @@ export type SlotRules = {
   readonly hasFence: boolean;
   /** Whether the quota credits a transaction with its deletes, and has a reserve for the steps that make room. */
   readonly hasReserve: boolean;
+  /** Whether an operator can give a prefix a quota. */
+  readonly hasPrefixQuotas: boolean;
 };
 
 /** The rules from level 14 on. */
@@ -45,9 +47,10 @@ export const CURRENT_RULES: SlotRules = {
   dropsReplaced: true,
   hasFence: true,
   hasReserve: true,
+  hasPrefixQuotas: true,
 };
 
-const LEVEL_13: SlotRules = { ...CURRENT_RULES, hasReserve: false };
+const LEVEL_13: SlotRules = { ...CURRENT_RULES, hasReserve: false, hasPrefixQuotas: false };
 
 const LEVEL_11: SlotRules = { ...LEVEL_13, dropsReplaced: false, hasFence: false };
 

@@ -25,7 +25,7 @@ import { countShortcuts } from "./testing/log/shortcuts.ts";
 /** The refusals that only an API gives, and those that take far more memory than these logs. */
 const OUT_OF_REACH: readonly KvErrorKind[] = [
   ...(["invalid-sort", "auth-revision-old", "permission-not-given"] as const),
-  ...(["value-too-large", "too-many-leases", "too-many-users"] as const),
+  ...(["value-too-large", "too-many-leases", "too-many-users", "too-many-quotas"] as const),
 ];
 
 /** Enough for the longest reply. */
@@ -50,7 +50,8 @@ function note({ commands }: Batch, outcomes: readonly string[]): void {
 function countersOf(store: KvStore): string[] {
   const { clientSessions, auth } = store;
   const counters = [store.footprintBytes, clientSessions.replyBytes, clientSessions.overheadBytes, auth.tokenBytes];
-  return [store.stateHash(), lineOf({ ...store.stats(), memoryBytes: undefined }), lineOf(counters)];
+  const quotas = store.quotas.all.map(({ prefix, limitBytes, usedBytes }) => [prefix, limitBytes, usedBytes]);
+  return [store.stateHash(), lineOf({ ...store.stats(), memoryBytes: undefined }), lineOf(counters), lineOf(quotas)];
 }
 
 /** What a store holds once its clean-up is done. */

@@ -171,8 +171,8 @@ test("a snapshot of a newer program, and a file that is not a snapshot, say so",
   put(store, "a", "b");
   const [chunk] = chunksOf(store.openReadView()) as [Uint8Array];
   const newer = chunk.slice();
-  newer[11] = 9; // chunk kind, record tag, length of the magic, eight letters, then the version
-  assert.throws(() => restoreFrom([newer]), /format 9, this program reads up to format 8/);
+  newer[11] = 10; // chunk kind, record tag, length of the magic, eight letters, then the version
+  assert.throws(() => restoreFrom([newer]), /format 10, this program reads up to format 9/);
   const foreign = chunk.slice();
   foreign[5] = 0x21;
   assert.throws(() => restoreFrom([foreign]), /this is not a snapshot of a store/);

@@ -85,6 +85,7 @@ import { SnapshotView } from "./snapshot/snapshot-view.ts";
 import { HistoryWalk } from "./versions/history.ts";
 import { IndexWalk, versionsOf } from "./versions/key-walk.ts";
 import { Mvcc } from "./versions/mvcc.ts";
+import { haveRoomFor } from "./versions/prefix-quotas.ts";
 import { Reclaimer } from "./versions/reclaim.ts";
 import { HASH_SEED, hashText, ItemHasher } from "./versions/state-hash.ts";
 import { NO_ROW } from "./versions/versions.ts";
@@ -326,6 +327,10 @@ export class Store implements KvStore {
     return versionsOf(this.mvcc, key, before);
   }
 
+  get quotas(): KvStore["quotas"] {
+    return this.mvcc.quotas;
+  }
+
   get leases(): Leases {
     return this.mvcc.leases;
   }
@@ -404,6 +409,9 @@ export class Store implements KvStore {
     }
     if (quota.isFenced) {
       hasher.word(COMMAND_TAG.setFence);
+    }
+    if (mvcc.quotas.sum.count > 0) {
+      hasher.word(mvcc.quotas.sum.high).word(mvcc.quotas.sum.low).number(mvcc.quotas.sum.count);
     }
     if (!auth.isUnused) {
       hasher.word(auth.sum.high).word(auth.sum.low).number(auth.sum.count);
@@ -536,8 +544,12 @@ export class Store implements KvStore {
       return false;
     }
     mvcc.draftPair(cursor.payload, keyFrom, valueFrom, cursor.commandEnd);
+    const isInIndex = mvcc.locateDraft();
+    if (!haveRoomFor(mvcc.draftQuota, cursor.commandEnd - keyFrom + VERSION_OVERHEAD_BYTES)) {
+      return false;
+    }
     const next = mvcc.visibleRevision + 1;
-    mvcc.putDraft(mvcc.locateDraft(), next);
+    mvcc.putDraft(isInIndex, next);
     mvcc.visibleRevision = next;
     if (session !== undefined) {
       const { kept } = this;
@@ -593,6 +605,8 @@ function isAboveLevel(tag: number | undefined, rules: SlotRules): boolean {
   switch (tag) {
     case COMMAND_TAG.setAlarm:
       return !rules.hasAlarms;
+    case COMMAND_TAG.setPrefixQuota:
+      return !rules.hasPrefixQuotas;
     case COMMAND_TAG.setFence:
       return !rules.hasFence;
     case COMMAND_TAG.beat:

@@ -85,6 +85,7 @@ export function checkCommand(auth: Auth, caller: Caller, command: Command | Oper
       return checkUser(auth, caller);
     case "registerSession":
       return command.secret.length === 0 ? undefined : checkUser(auth, caller); // without a secret, it is a server's own
+    case "setPrefixQuota":
     case "setAlarm":
     case "setFence":
     case "compact":

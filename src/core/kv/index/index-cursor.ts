@@ -142,6 +142,20 @@ export class IndexCursor {
     return this.exhausted ? 0 : Math.min(most, count + (leaf === NO_LEAF ? 0 : this.endSlot));
   }
 
+  /** The live bytes of the keys in a range that has an end. It visits leaves, and keys only at both ends. Uses up the cursor. */
+  liveBytes(budget: Budget): number {
+    const { leaves } = this.index;
+    this.resume();
+    let bytes = 0;
+    for (let leaf = this.nextLeaf, slot = this.nextSlot; leaf !== NO_LEAF; slot = 0) {
+      const isLast = leaf === this.endLeaf;
+      bytes += leaves.liveBytes(leaf, slot, isLast ? this.endSlot : leaves.count(leaf));
+      budget.left -= SKIP_UNITS;
+      leaf = isLast ? NO_LEAF : leaves.next(leaf);
+    }
+    return bytes;
+  }
+
   /** The walk goes on after `lastKey`, which it has given. */
   park(lastKey: Uint8Array): void {
     this.from = lastKey;

@@ -1,7 +1,7 @@
 /**
  * The leaves of the key index: sorted runs of versions (the newest of each key) in blocks of words outside the V8 heap. A leaf
  * keeps the prefix that its keys share and a head per key (`key-head.ts`), so that a lookup touches the keys themselves about
- * once. It also knows how many of its keys exist, and since when, so that a walk can skip it.
+ * once. It also knows how many of its keys exist, their bytes, and since when, so that a walk can skip it.
  * Knows nothing of the tree above; never frees versions.
  */
 
@@ -25,7 +25,9 @@ const NEXT = 3;
 const LIVE = 4;
 /** Two words, the low one first: a revision that no row of the leaf exceeds. */
 const WRITTEN_AT = 5;
-const PREFIX = 7;
+/** Two words, the low one first: the weight of the rows that are no tombstones. */
+const LIVE_BYTES = 7;
+const PREFIX = 9;
 const HEADS = PREFIX + PREFIX_BYTES_MAX / 4;
 const ROWS = HEADS + LEAF_KEYS_MAX;
 const LEAF_WORDS = ROWS + LEAF_KEYS_MAX;
@@ -115,16 +117,26 @@ export class IndexLeaves {
     return this.isCurrentAt(leaf, at) ? (this.wordsOf(leaf)[this.baseOf(leaf) + LIVE] as number) : Number.POSITIVE_INFINITY;
   }
 
+  /** The live bytes of the keys from `slotFrom` to `slotEnd`. Those of a whole leaf are known without its rows. */
+  liveBytes(leaf: Leaf, slotFrom: number, slotEnd: number): number {
+    if (slotEnd - slotFrom === this.count(leaf)) {
+      return this.wide(leaf, LIVE_BYTES);
+    }
+    let bytes = 0;
+    for (let slot = slotFrom; slot < slotEnd; slot++) {
+      const row = this.rowAt(leaf, slot);
+      bytes += this.versions.isTombstone(row) ? 0 : this.versions.weightOf(row);
+    }
+    return bytes;
+  }
+
   private writtenAt(leaf: Leaf): number {
-    const words = this.wordsOf(leaf);
-    const at = this.baseOf(leaf) + WRITTEN_AT;
-    return (words[at] as number) + (words[at + 1] as number) * WORD_VALUES;
+    return this.wide(leaf, WRITTEN_AT);
   }
 
   private noteWrite(leaf: Leaf, revision: number): void {
     if (revision > this.writtenAt(leaf)) {
-      this.set(leaf, WRITTEN_AT, revision >>> 0);
-      this.set(leaf, WRITTEN_AT + 1, Math.floor(revision / WORD_VALUES));
+      this.setWide(leaf, WRITTEN_AT, revision);
     }
   }
 
@@ -134,6 +146,7 @@ export class IndexLeaves {
       const words = this.wordsOf(leaf);
       const at = this.baseOf(leaf) + LIVE;
       words[at] = (words[at] as number) + change;
+      this.setWide(leaf, LIVE_BYTES, this.wide(leaf, LIVE_BYTES) + change * this.versions.weightOf(row));
     }
   }
 
@@ -279,6 +292,7 @@ export class IndexLeaves {
     this.wordsOf(to).set(moved, this.baseOf(to) + ROWS + had);
     this.set(to, COUNT, had + count - slot);
     this.set(from, COUNT, slot);
+    this.versions.prefetchRows(moved, 0, moved.length);
     for (const row of moved) {
       this.countRow(from, row, -1);
       this.countRow(to, row, 1);
@@ -354,6 +368,20 @@ export class IndexLeaves {
 
   private set(leaf: Leaf, position: number, value: number): void {
     this.wordsOf(leaf)[this.baseOf(leaf) + position] = value;
+  }
+
+  /** A number of two words. */
+  private wide(leaf: Leaf, position: number): number {
+    const words = this.wordsOf(leaf);
+    const at = this.baseOf(leaf) + position;
+    return (words[at] as number) + (words[at + 1] as number) * WORD_VALUES;
+  }
+
+  private setWide(leaf: Leaf, position: number, value: number): void {
+    const words = this.wordsOf(leaf);
+    const at = this.baseOf(leaf) + position;
+    words[at] = value >>> 0;
+    words[at + 1] = Math.floor(value / WORD_VALUES);
   }
 
   private baseOf(leaf: Leaf): number {

@@ -11,6 +11,7 @@ import type { Sliced } from "./budget.ts";
 import type { Command } from "./command.ts";
 import { type ApplyContext, refusal } from "./context.ts";
 import { applyFence, isStoppedByFence } from "./fence.ts";
+import { admitWrites, applyPrefixQuota } from "./prefix-quota.ts";
 import type { Reply } from "./reply.ts";
 import { runTxn } from "./txn.ts";
 import { checkDeleteRange, checkPut, checkTxn } from "./txn-check.ts";
@@ -54,6 +55,8 @@ function* applyAny(context: ApplyContext, command: Command, owner: Caller): Slic
     case "setQuota":
       context.quota.set(command.bytes, command.countsHistory === true);
       return { kind: "quotaSet", revision: revision(mvcc.visibleRevision) };
+    case "setPrefixQuota":
+      return applyPrefixQuota(context, command.prefix, command.limitBytes);
     case "setAlarm":
       context.quota.setAlarm(command.member, command.isRaised);
       return { kind: "quotaSet", revision: revision(mvcc.visibleRevision) };
@@ -89,10 +92,7 @@ function writeSetOf({ mvcc, budget, rules }: ApplyContext): WriteSet {
 function* applyPut(context: ApplyContext, put: Extract<Command, { readonly kind: "put" }>): Sliced<Reply> {
   const { mvcc } = context;
   const refused =
-    checkPut(put, context.rules.keyBytesMax) ??
-    checkLease(mvcc, put) ??
-    checkExisting(mvcc, put) ??
-    context.quota.admitWrites([put], context.rules);
+    checkPut(put, context.rules.keyBytesMax) ?? checkLease(mvcc, put) ?? checkExisting(mvcc, put) ?? admitWrites(context, [put]);
   if (refused !== undefined) {
     return refusal(mvcc, refused);
   }

@@ -8,7 +8,7 @@ import { assert, unreachable } from "../../../base/assert.ts";
 import { ByteReader, ByteWriter, EMPTY_BYTES, MalformedBytes } from "../../../base/bytes.ts";
 import { readChange, writeChange } from "../auth/codec.ts";
 import type { AuthChange, Caller } from "../auth/model.ts";
-import { SESSION_SECRET_BYTES } from "../limits.ts";
+import { PREFIX_BYTES_MAX, SESSION_SECRET_BYTES } from "../limits.ts";
 import {
   type DeleteRangeRequest,
   type LeaseId,
@@ -46,6 +46,8 @@ export type Command =
   | { readonly kind: "closeSession"; readonly session: SessionId }
   /** `countsHistory`: only in logs before format 6. */
   | { readonly kind: "setQuota"; readonly bytes: number; readonly countsHistory?: true }
+  /** Sets the quota of a prefix, which has 1 to PREFIX_BYTES_MAX bytes. Without a limit, it removes that quota. */
+  | { readonly kind: "setPrefixQuota"; readonly prefix: Uint8Array; readonly limitBytes: number | undefined }
   /** An operator raises or ends the alarm NOSPACE in the name of `member`, which may be any 64 bits. */
   | { readonly kind: "setAlarm"; readonly member: bigint; readonly isRaised: boolean }
   /** An operator raises or lifts the fence. */
@@ -91,6 +93,7 @@ export const COMMAND_TAG = {
   beat: 18,
   renewLease: 19,
   setFence: 20,
+  setPrefixQuota: 21,
   auth: 32,
 } as const;
 
@@ -176,6 +179,12 @@ function writeCommand(writer: ByteWriter, command: Command): ByteWriter {
       break;
     case "setQuota":
       writer.varint(command.bytes);
+      break;
+    case "setPrefixQuota":
+      writer
+        .bytes(command.prefix)
+        .boolean(command.limitBytes !== undefined)
+        .varint(command.limitBytes ?? 0);
       break;
     case "setFence":
       writer.boolean(command.isRaised);
@@ -278,6 +287,10 @@ function readBody(tag: number, reader: ByteReader): Command {
       return { kind: "setQuota", bytes: reader.varint(), countsHistory: true };
     case COMMAND_TAG.setQuota:
       return { kind: "setQuota", bytes: reader.varint() };
+    case COMMAND_TAG.setPrefixQuota: {
+      const [prefix, hasLimit, limitBytes] = [readPrefix(reader), reader.boolean(), reader.varint()];
+      return { kind: "setPrefixQuota", prefix, limitBytes: hasLimit ? limitBytes : undefined };
+    }
     case COMMAND_TAG.setFence:
       return { kind: "setFence", isRaised: reader.boolean() };
     case COMMAND_TAG.setAlarm:
@@ -312,6 +325,15 @@ export function readSecret(reader: ByteReader): Uint8Array {
     throw new MalformedBytes(`a session's secret of ${secret.length} bytes`);
   }
   return secret.slice();
+}
+
+/** The prefix of a quota, as commands and snapshots have it. Throws MalformedBytes. */
+export function readPrefix(reader: ByteReader): Uint8Array {
+  const prefix = reader.bytes();
+  if (prefix.length === 0 || prefix.length > PREFIX_BYTES_MAX) {
+    throw new MalformedBytes(`a quota's prefix of ${prefix.length} bytes`);
+  }
+  return prefix;
 }
 
 function readSkip(reader: ByteReader): number {

@@ -46,6 +46,11 @@ export function reserveOf(quotaBytes: number): number {
   return Math.max(quotaBytes * RESERVE_SHARE_OF_QUOTA, Math.min(quotaBytes, RESERVE_BYTES_MIN));
 }
 
+/** Whether a growth would take the bytes in use beyond a quota, and beyond its share of the reserve. */
+export function isBeyond(quotaBytes: number, usedBytes: number, { bytes, reserveShare }: Growth): boolean {
+  return bytes > 0 && usedBytes + bytes > quotaBytes + reserveShare * reserveOf(quotaBytes);
+}
+
 export function growthOfGrant(ttlSeconds: number): Growth {
   const kind = ttlSeconds <= SHORT_LEASE_SECONDS_MAX ? "shortLease" : "longLease";
   return { bytes: LEASE_OVERHEAD_BYTES, reserveShare: RESERVE_SHARES[kind] };

@@ -9,7 +9,7 @@ import type { PutRequest } from "../model.ts";
 import type { SlotRules } from "../old-rules.ts";
 import type { Mvcc } from "../versions/mvcc.ts";
 import { NO_ROW } from "../versions/versions.ts";
-import { type Growth, growthOfGrant, growthOfWrites, reserveOf, type Write } from "./growth.ts";
+import { type Growth, growthOfGrant, growthOfWrites, isBeyond, type Write } from "./growth.ts";
 
 /** More alarms than this are not kept: the first already stops the writes. */
 const ALARMS_MAX = 64;
@@ -96,7 +96,7 @@ export class Quota {
     if (this.alarms.length > 0) {
       return kvError("quota-exceeded", 0, size);
     }
-    if (bytes > 0 && size > this.bytes + reserveShare * reserveOf(this.bytes)) {
+    if (isBeyond(this.bytes, this.usedBytes, { bytes, reserveShare })) {
       this.wantedBytes = this.countsHistory ? 0 : bytes;
       return kvError("quota-exceeded", this.bytes, size);
     }

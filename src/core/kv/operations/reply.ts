@@ -193,8 +193,11 @@ export function encodeReply(reply: Reply): Uint8Array {
       writer.u8(TAG.auth).varint(reply.revision).varint(reply.authRevision).varint(reply.slot);
       break;
     case "error": {
-      const { kind, limit, size } = reply.error;
+      const { kind, limit, size, prefix } = reply.error;
       writer.u8(TAG.error).varint(reply.revision).u8(errorNumber(kind)).varint(limit).varint(size);
+      if (prefix !== undefined) {
+        writer.bytes(prefix);
+      }
       break;
     }
     default:
@@ -239,8 +242,9 @@ function readReply(reader: ByteReader): Reply {
       return { kind: "auth", revision: at, authRevision: reader.varint(), slot: reader.varint() };
     case TAG.error: {
       const kind = errorKindOf(reader.u8());
-      const limit = reader.varint();
-      return { kind: "error", revision: at, error: { kind, limit, size: reader.varint() } };
+      const error = { kind, limit: reader.varint(), size: reader.varint() };
+      const hasPrefix = kind === "prefix-full" && error.size > 0;
+      return { kind: "error", revision: at, error: hasPrefix ? { ...error, prefix: new Uint8Array(reader.bytes()) } : error };
     }
     default:
       throw new MalformedBytes(`reply of kind ${tag}`);

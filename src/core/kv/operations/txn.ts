@@ -19,8 +19,8 @@ import {
 import type { Mvcc } from "../versions/mvcc.ts";
 import type { Budget, Sliced } from "./budget.ts";
 import { keysHold, rangesHold } from "./compare.ts";
-import type { ApplyContext } from "./context.ts";
 import type { Write } from "./growth.ts";
+import { admitWrites, type Space } from "./prefix-quota.ts";
 import { checkRange, RangeWork, revisionReadBy } from "./range.ts";
 import { checkExisting, checkLease, WriteSet } from "./write.ts";
 
@@ -28,8 +28,6 @@ import { checkExisting, checkLease, WriteSet } from "./write.ts";
 type OpenResult = { readonly kind: "txn"; revision: Revision; readonly succeeded: boolean; readonly results: OperationResult[] };
 /** An operation to run, or the result of a nested transaction that later steps fill. Either result is appended to `results`. */
 type Step = { readonly operation: Exclude<Operation, TxnOperation> | OpenResult; readonly results: OperationResult[] };
-/** What decides whether there is room for a transaction. */
-type Space = Pick<ApplyContext, "quota" | "rules">;
 
 /** More than the work of reading or comparing one key with a small value. */
 const KEY_READ_UNITS = 2;
@@ -53,7 +51,7 @@ function* plan(mvcc: Mvcc, txn: TxnRequest, steps: Step[], budget: Budget): Slic
 }
 
 /** Checks the operations against the state: puts first, then reads, as in etcd; then the quota, for all writes together. */
-function checkSteps(mvcc: Mvcc, steps: readonly Step[], { quota, rules }: Space): KvError | undefined {
+function checkSteps(mvcc: Mvcc, steps: readonly Step[], space: Space): KvError | undefined {
   const writes: Write[] = [];
   let unreadable: KvError | undefined;
   for (const { operation } of steps) {
@@ -69,7 +67,7 @@ function checkSteps(mvcc: Mvcc, steps: readonly Step[], { quota, rules }: Space)
       unreadable ??= checkRange(mvcc, operation, mvcc.visibleRevision);
     }
   }
-  return unreadable ?? quota.admitWrites(writes, rules);
+  return unreadable ?? admitWrites(space, writes);
 }
 
 function* runRange(writes: WriteSet, range: RangeRequest): Sliced<OperationResult | KvError> {

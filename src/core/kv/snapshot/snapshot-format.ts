@@ -2,14 +2,14 @@
  * The layout of a snapshot, for the writer and the reader alike. Chunks of at most SNAPSHOT_CHUNK_BYTES, each beginning with its kind;
  * records back to back in it; a record too large for one chunk is cut into pieces. Order: header, roles, users and
  * tokens, sessions (least recently used first),
- * leases (in the order of their grants), versions (keys ascending, newest version first), events (in the order written), end. Equal states
- * make equal bytes. Damage is detected by the checksums of storage and wire, and by the state hash at the end.
+ * leases (in the order of their grants), versions (keys ascending, newest version first), events (in the order written),
+ * quotas of prefixes (ascending), end. Equal states make equal bytes. Damage is detected by the checksums of storage and wire, and by the state hash at the end.
  */
 
 /** First field of the header record. */
 export const SNAPSHOT_MAGIC = "synod-kv";
 /** Raise it with any change of layout; a reader refuses what is newer than itself, and reads what is older. */
-export const SNAPSHOT_VERSION = 8;
+export const SNAPSHOT_VERSION = 9;
 /** The first version in which sessions have secrets. */
 export const SECRETS_VERSION = 2;
 /** The first version with leases. */
@@ -24,6 +24,8 @@ export const ALARMS_VERSION = 6;
 export const BEATS_VERSION = 7;
 /** The first version with the fence. */
 export const FENCE_VERSION = 8;
+/** The first version with quotas of prefixes. A state without any is written in the version before, which servers of level 13 read. */
+export const PREFIX_QUOTAS_VERSION = 9;
 
 /** First byte of a chunk. */
 export const CHUNK_KIND = {
@@ -49,6 +51,7 @@ export const RECORD_TAG = {
   lease: 7,
   /** A role, a user or a token. */
   auth: 8,
+  prefixQuota: 9,
 } as const;
 
 export const VERSION_FLAG = { tombstone: 1, lease: 2 } as const;

@@ -10,7 +10,7 @@ import { type Caller, NOBODY } from "../auth/model.ts";
 import { LEAF_KEYS_MAX } from "../index/index-leaves.ts";
 import type { KvStore, Restore } from "../kv-store.ts";
 import { leaseId, sessionId } from "../model.ts";
-import { readSecret } from "../operations/command.ts";
+import { readPrefix, readSecret } from "../operations/command.ts";
 import { Quota } from "../operations/quota.ts";
 import { REPLY_STATE, Session } from "../sessions/session.ts";
 import { type SessionLimits, SessionTable } from "../sessions/session-table.ts";
@@ -276,6 +276,9 @@ export class SnapshotRestore implements Restore {
         return this.readVersion(reader);
       case RECORD_TAG.events:
         return this.readEvents(reader);
+      case RECORD_TAG.prefixQuota:
+        this.endLeaf(); // all keys were read, and are counted now
+        return this.mvcc.quotas.set(readPrefix(reader), reader.varint());
       case RECORD_TAG.end:
         this.endLeaf();
         this.ended = true;

@@ -9,7 +9,7 @@ import type { Hash64 } from "../../../base/hash64.ts";
 import type { AuthTable } from "../auth/auth-table.ts";
 import { type AuthItem, writeItem } from "../auth/codec.ts";
 import { IndexCursor } from "../index/index-cursor.ts";
-import type { ReadView } from "../kv-store.ts";
+import type { PrefixQuota, ReadView } from "../kv-store.ts";
 import type { LeaseImage } from "../leases/lease-table.ts";
 import { SNAPSHOT_CHUNK_BYTES, VERSION_OVERHEAD_BYTES } from "../limits.ts";
 import { FIRST_KEY, OPEN_END, type Pin, type Revision, revision, type SessionId } from "../model.ts";
@@ -23,9 +23,10 @@ import { NO_ROW, type Row, TOMBSTONE } from "../versions/versions.ts";
 import {
   CHUNK_KIND,
   EVENTS_PER_RECORD,
+  FENCE_VERSION,
+  PREFIX_QUOTAS_VERSION,
   RECORD_TAG,
   SNAPSHOT_MAGIC,
-  SNAPSHOT_VERSION,
   VERSION_FIELDS_BYTES,
   VERSION_FLAG,
 } from "./snapshot-format.ts";
@@ -76,6 +77,7 @@ export class SnapshotView implements ReadView {
   private readonly hasUsers: boolean;
   private readonly hasBeats: boolean;
   private readonly authItems: Iterable<AuthItem>;
+  private readonly quotas: readonly PrefixQuota[];
   private readonly budget: Budget = { left: 0 };
   private readonly chunks: Chunks;
   private readonly ordinals = new Ordinals();
@@ -100,6 +102,7 @@ export class SnapshotView implements ReadView {
     this.hasUsers = !source.auth.isUnused;
     this.hasBeats = this.leases.beats > 0;
     this.authItems = source.auth.items();
+    this.quotas = mvcc.quotas.all.map(({ prefix, limitBytes, usedBytes }) => ({ prefix, limitBytes, usedBytes }));
     this.pin = mvcc.pin(mvcc.compactedRevision);
     this.writer.u8(CHUNK_KIND.records);
     this.writeHeader();
@@ -144,7 +147,10 @@ export class SnapshotView implements ReadView {
 
   private writeHeader(): void {
     const { mvcc, sessions, slot, quota, auth, stateHash } = this.source;
-    this.writer.u8(RECORD_TAG.header).text(SNAPSHOT_MAGIC).varint(SNAPSHOT_VERSION);
+    this.writer
+      .u8(RECORD_TAG.header)
+      .text(SNAPSHOT_MAGIC)
+      .varint(this.quotas.length > 0 ? PREFIX_QUOTAS_VERSION : FENCE_VERSION);
     this.writer.varint(slot).varint(mvcc.visibleRevision).varint(mvcc.compactedRevision);
     this.writer.varint(quota.bytes).varint(sessions.nextId);
     this.writer.varint(this.image.ids.length).varint(mvcc.retained.count).varint(mvcc.retained.bytes);
@@ -167,6 +173,7 @@ export class SnapshotView implements ReadView {
     yield* this.writeLeases();
     yield* this.writeKeys();
     yield* this.writeEvents();
+    yield* this.writeQuotas();
     yield* this.makeRoom(1);
     this.writer.u8(RECORD_TAG.end);
   }
@@ -284,6 +291,17 @@ export class SnapshotView implements ReadView {
         this.writer.u32(this.ordinals.of(log.at(position)));
       }
       this.budget.left -= (end - from) / 4;
+      if (this.budget.left <= 0) {
+        yield undefined;
+      }
+    }
+  }
+
+  private *writeQuotas(): Chunks {
+    for (const { prefix, limitBytes } of this.quotas) {
+      yield* this.makeRoom(VERSION_FIELDS_BYTES + prefix.length);
+      this.writer.u8(RECORD_TAG.prefixQuota).bytes(prefix).varint(limitBytes);
+      this.budget.left -= 0.2;
       if (this.budget.left <= 0) {
         yield undefined;
       }

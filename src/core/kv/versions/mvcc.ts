@@ -1,7 +1,7 @@
 /**
  * The pairs and their history: the only place that changes versions, index, event log and their totals, so that these always agree. A
  * command of several writes is atomic because reads see nothing above `visibleRevision`, and `undo` takes back writes that are not visible
- * yet. Knows no commands, sessions or quotas.
+ * yet. Knows no commands or sessions, and refuses nothing.
  */
 import { assert } from "../../../base/assert.ts";
 import { KeyIndex } from "../index/key-index.ts";
@@ -10,6 +10,7 @@ import { EMPTY_REVISION, type LeaseId, type Pair, type Pin, revision } from "../
 import type { Budget, Sliced } from "../operations/budget.ts";
 import { addFreed, EventLog, subtractFreed } from "./event-log.ts";
 import { Pins } from "./pins.ts";
+import { charge, PrefixQuotas, type QuotaEntry } from "./prefix-quotas.ts";
 import { RangeCounts } from "./range-counts.ts";
 import { HashSum } from "./state-hash.ts";
 import { NO_BYTES, NO_ROW, type Row, Versions } from "./versions.ts";
@@ -26,6 +27,9 @@ export class Mvcc {
   readonly index = new KeyIndex(this.versions);
   readonly log = new EventLog(this.versions);
   readonly leases = new LeaseTable(this.versions);
+  readonly quotas = new PrefixQuotas(this.index);
+  /** The innermost quota of the draft's key, as `locateDraft` found it. */
+  draftQuota: QuotaEntry | undefined;
   readonly counts = new RangeCounts();
   /** All versions that compaction left, those of a command under way included. */
   readonly retained = new HashSum();
@@ -113,6 +117,7 @@ export class Mvcc {
   /** Looks for the key of the draft; true when the index has it, even as a tombstone. `putDraft` writes at that place. */
   locateDraft(): boolean {
     const { draft } = this.versions;
+    this.draftQuota = this.quotas.find(draft.keySource, draft.keyFrom, draft.keyFrom + draft.keyLength);
     this.index.setProbe(draft.keySource, draft.keyFrom, draft.keyFrom + draft.keyLength);
     return this.index.locate();
   }
@@ -138,6 +143,9 @@ export class Mvcc {
       this.leases.detach(before);
     }
     this.leases.attach(row);
+    if (this.draftQuota !== undefined) {
+      charge(this.draftQuota, this.liveWeightOf(row) - this.liveWeightOf(before));
+    }
     this.record(row);
     return row;
   }
@@ -148,8 +156,23 @@ export class Mvcc {
     this.keys--;
     this.done.deletes++;
     this.leases.detach(before);
+    this.chargeQuotas(before, row);
     this.record(row);
     return row;
+  }
+
+  /** Tells the quotas of a key that its newest version is no longer `old`, but `next`, which may be NO_ROW. */
+  private chargeQuotas(old: Row, next: Row): void {
+    const { versions, quotas } = this;
+    if (quotas.all.length > 0) {
+      versions.open(old);
+      const innermost = quotas.find(versions.bytes, versions.keyFrom, versions.keyFrom + versions.keyLength);
+      charge(innermost, this.liveWeightOf(next) - this.liveWeightOf(old));
+    }
+  }
+
+  private liveWeightOf(row: Row): number {
+    return row === NO_ROW || this.versions.isTombstone(row) ? 0 : this.versions.weightOf(row);
   }
 
   /** Takes back the newest event. Its revision was never visible. */
@@ -166,6 +189,7 @@ export class Mvcc {
     if (existed) {
       this.leases.attach(before);
     }
+    this.chargeQuotas(row, before);
     this.locateRow(row);
     if (before === NO_ROW) {
       index.remove();

@@ -17,6 +17,7 @@ export const HASH_SEED = {
   state: 0x5eed_0004,
   lease: 0x5eed_0005,
   auth: 0x5eed_0006,
+  prefixQuota: 0x5eed_0007,
 } as const;
 
 /** Hashes one item: `begin`, words, `end`; then `high` and `low` hold its hash. One instance is used over and over. */

@@ -18,6 +18,7 @@ const REPLIES: Readonly<Record<keyof typeof COMMAND_TAG, Reply["kind"]>> = {
   closeSession: "sessionsExpired",
   setQuotaWithHistory: "quotaSet",
   setQuota: "quotaSet",
+  setPrefixQuota: "quotaSet",
   setAlarm: "quotaSet",
   setFence: "quotaSet",
   skipRevisions: "compact",

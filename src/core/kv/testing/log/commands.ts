@@ -1,8 +1,8 @@
 /** How to draw each kind of command. A new kind of command, or of change to the users, does not compile until it has its entry here. */
-import { EMPTY_BYTES } from "../../../../base/bytes.ts";
+import { concatBytes, EMPTY_BYTES } from "../../../../base/bytes.ts";
 import { nextChance, nextInt } from "../../../../base/prng.ts";
 import { type AuthChange, type Caller, type Permission, ROOT } from "../../auth/model.ts";
-import { LEASE_TTL_SECONDS_MAX, SESSION_SECRET_BYTES } from "../../limits.ts";
+import { LEASE_TTL_SECONDS_MAX, PREFIX_BYTES_MAX, SESSION_SECRET_BYTES } from "../../limits.ts";
 import { type SessionId, sessionId } from "../../model.ts";
 import type { SlotRules } from "../../old-rules.ts";
 import { type Command, SKIP_REVISIONS_MAX } from "../../operations/command.ts";
@@ -75,6 +75,17 @@ function drawQuota({ prng, store }: Aim): Extract<Command, { kind: "setQuota" }>
   return { kind: "setQuota", bytes: quota, ...maybe(prng, 0.2, { countsHistory: true } as const) };
 }
 
+/** Prefixes are nested, and limits are near the use. Most quotas go again, so that few writes are refused. */
+function drawPrefixQuota(aim: Aim): Extract<Command, { kind: "setPrefixQuota" }> {
+  const { prng, store } = aim;
+  const key = concatBytes([drawPut(aim).key, randomKey(prng), bytes("/")]);
+  const fresh = { prefix: key.slice(0, nextInt(prng, 1, Math.min(key.length, PREFIX_BYTES_MAX) + 1)), usedBytes: 0 };
+  const isNew = store.quotas.all.length === 0 || nextChance(prng, 0.35);
+  const { prefix, usedBytes } = isNew ? fresh : pick(prng, store.quotas.all);
+  const limitBytes = nextChance(prng, 0.5) ? 2 ** 40 : Math.max(0, usedBytes + nextInt(prng, -200, 1000));
+  return { kind: "setPrefixQuota", prefix, limitBytes: isNew || nextChance(prng, 0.5) ? limitBytes : undefined };
+}
+
 export const COMMANDS: DrawsOf<Command> = {
   put: { weight: 40, draw: drawPut },
   deleteRange: { weight: 6, draw: drawDelete },
@@ -93,6 +104,7 @@ export const COMMANDS: DrawsOf<Command> = {
   },
   closeSession: { weight: 0.5, draw: ({ prng, sessions }) => ({ kind: "closeSession", session: pick(prng, [...sessions, sessionId(1)]) }) },
   setQuota: { weight: 0.7, draw: drawQuota },
+  setPrefixQuota: { weight: 3, isKnown: (rules) => rules.hasPrefixQuotas, draw: drawPrefixQuota },
   setAlarm: {
     weight: 0.3,
     isKnown: (rules) => rules.hasAlarms,

@@ -1,0 +1,93 @@
+/** The service Quotas: sets, removes and lists the quotas of prefixes. */
+
+import { partitionPoint } from "../../base/arrays.ts";
+import { compareBytes, hasPrefix } from "../../base/compare-bytes.ts";
+import { covers, type Ranges } from "../../core/kv/auth/ranges.ts";
+import type { PrefixQuota } from "../../core/kv/kv-store.ts";
+import { PREFIX_BYTES_MAX } from "../../core/kv/limits.ts";
+import { prefixEnd } from "../../core/kv/model.ts";
+import { rulesOf } from "../../core/kv/old-rules.ts";
+import type { Server } from "../../core/server/server.ts";
+import { GRPC_STATUS } from "../../grpc/terms/status.ts";
+import { inSteps, type LocalClient, type LocalOptions } from "../etcd/local-client.ts";
+import { type ListQuotasRequest, Quotas } from "../gen/quotas_pb.ts";
+import type { Rpc } from "../rpc/rpc.ts";
+import { ofKvError, Refusal } from "../rpc/terms/etcd-errors.ts";
+import { type KeyspaceOptions, reading } from "./keyspace/keyspace-service.ts";
+
+/** The most quotas in one answer, which is made without a pause. */
+const PAGE_QUOTAS_MAX = 500;
+
+export type QuotaOptions = LocalOptions & { readonly server: KeyspaceOptions["server"] & Pick<Server, "status"> };
+
+export function quotaService(options: QuotaOptions): readonly Rpc[] {
+  const { server } = options;
+  const forRoot = { access: "root", needs: "caught-up" } as const;
+  return [
+    inSteps(options)(Quotas.method.set, forRoot, async ({ prefix, limitBytes }, client) => {
+      checkQuota(prefix, limitBytes);
+      await requireLevel(server, client);
+      await write(client, prefix, Number(limitBytes));
+      return {};
+    }),
+    inSteps(options)(Quotas.method.remove, forRoot, async ({ prefix }, client) => {
+      await client.catchUp();
+      const removed = server.store.quotas.get(prefix) !== undefined;
+      if (removed) {
+        await write(client, prefix, undefined);
+      }
+      return { removed };
+    }),
+    reading(server)(Quotas.method.list, (request, { readable, mayBeOld, reply }) => {
+      const found = listed(server.store.quotas.all, request, readable);
+      const quotas = found
+        .slice(0, PAGE_QUOTAS_MAX)
+        .map(({ prefix, limitBytes, usedBytes }) => ({ prefix, limitBytes: BigInt(limitBytes), usedBytes: BigInt(usedBytes) }));
+      reply({ quotas, next: found[PAGE_QUOTAS_MAX]?.prefix ?? new Uint8Array(), mayBeOld });
+    }),
+  ];
+}
+
+function checkQuota(prefix: Uint8Array, limitBytes: bigint): void {
+  const refuse = (text: string): Refusal => new Refusal({ status: GRPC_STATUS.INVALID_ARGUMENT, text: `${text} Nothing was written.` });
+  if (prefix.length === 0) {
+    throw refuse("The prefix is empty. The setting quota_bytes limits the whole store.");
+  }
+  if (prefix.length > PREFIX_BYTES_MAX) {
+    throw refuse(`The prefix has ${prefix.length} bytes, at most ${PREFIX_BYTES_MAX} are allowed.`);
+  }
+  if (limitBytes > Number.MAX_SAFE_INTEGER) {
+    throw refuse(`The quota has ${limitBytes} bytes, at most ${Number.MAX_SAFE_INTEGER} are allowed.`);
+  }
+}
+
+/** A server of an earlier release could not apply the command. A level never falls, so it still holds when the command is decided. */
+async function requireLevel(server: QuotaOptions["server"], client: LocalClient): Promise<void> {
+  const isKnown = (): boolean => rulesOf(server.status().replica.level).hasPrefixQuotas;
+  if (!isKnown()) {
+    await client.catchUp(); // the upgrade may have been finished at another server a moment ago
+  }
+  if (!isKnown()) {
+    const text =
+      "Quotas need a finished upgrade: start every server with this release, then run `synod upgrade finish`. Nothing was written.";
+    throw new Refusal({ status: GRPC_STATUS.FAILED_PRECONDITION, text });
+  }
+}
+
+async function write(client: LocalClient, prefix: Uint8Array, limitBytes: number | undefined): Promise<void> {
+  const reply = await client.write({ kind: "setPrefixQuota", prefix, limitBytes });
+  if (reply.kind === "error") {
+    throw new Refusal(ofKvError(reply.error));
+  }
+}
+
+/** A page of the quotas that were asked for, and one more if there is one. */
+function listed(all: readonly PrefixQuota[], { prefix, from }: ListQuotasRequest, readable: Ranges): readonly PrefixQuota[] {
+  return all
+    .values()
+    .drop(partitionPoint(all, (quota) => compareBytes(quota.prefix, from) < 0))
+    .filter((quota) => hasPrefix(quota.prefix, prefix) || hasPrefix(prefix, quota.prefix))
+    .filter((quota) => covers(readable, quota.prefix, prefixEnd(quota.prefix)))
+    .take(PAGE_QUOTAS_MAX + 1)
+    .toArray();
+}

@@ -1,0 +1,62 @@
+/**
+ * The rules of the quotas of prefixes (PROTOCOL §5.2). Each treats the writes to its keys as the store's quota treats all writes, with a
+ * reserve of its own. A refusal changes nothing, so it raises no alarm.
+ */
+import { checkRange } from "../auth/rights.ts";
+import { type KvError, kvError } from "../error.ts";
+import { PREFIX_QUOTAS_MAX, VERSION_OVERHEAD_BYTES } from "../limits.ts";
+import { prefixEnd, revision } from "../model.ts";
+import type { PrefixQuota } from "../versions/prefix-quotas.ts";
+import { type ApplyContext, refusal } from "./context.ts";
+import { isBeyond, type Write } from "./growth.ts";
+import type { Reply } from "./reply.ts";
+
+/** What decides whether there is room for a command's writes. */
+export type Space = Pick<ApplyContext, "mvcc" | "quota" | "rules" | "auth" | "caller">;
+
+/** Sets a quota, or removes it if there is no limit. */
+export function applyPrefixQuota({ mvcc, budget }: ApplyContext, prefix: Uint8Array, limitBytes: number | undefined): Reply {
+  const { quotas } = mvcc;
+  if (limitBytes === undefined) {
+    quotas.remove(prefix);
+  } else if (quotas.all.length < PREFIX_QUOTAS_MAX || quotas.get(prefix) !== undefined) {
+    budget.left -= quotas.set(prefix, limitBytes);
+  } else {
+    return refusal(mvcc, kvError("too-many-quotas"));
+  }
+  return { kind: "quotaSet", revision: revision(mvcc.visibleRevision) };
+}
+
+/** Admits or refuses all writes of one command together. Prefixes come first, so that a write beyond its own quota never makes the store full. */
+export function admitWrites(space: Space, writes: readonly Write[]): KvError | undefined {
+  for (const [prefixQuota, own] of space.mvcc.quotas.all.length === 0 ? [] : byTightQuota(space, writes)) {
+    const growth = space.quota.growthOf(own);
+    if (isBeyond(prefixQuota.limitBytes, prefixQuota.usedBytes, growth)) {
+      return refusalBy(prefixQuota, growth.bytes, space);
+    }
+  }
+  return space.quota.admitWrites(writes, space.rules);
+}
+
+/** The quotas that the writes may exceed, each with the writes to its keys. The others need no search for the versions that are replaced. */
+function byTightQuota({ mvcc }: Space, writes: readonly Write[]): ReadonlyMap<PrefixQuota, readonly Write[]> {
+  const added = writes.reduce(
+    (sum, write) => sum + (write.kind === "put" ? write.key.length + write.value.length + VERSION_OVERHEAD_BYTES : 0),
+    0,
+  );
+  const groups = new Map<PrefixQuota, Write[]>();
+  for (const write of writes) {
+    for (let entry = mvcc.quotas.find(write.key, 0, write.key.length); entry !== undefined; entry = entry.parent) {
+      if (entry.usedBytes + added > entry.limitBytes) {
+        groups.getOrInsertComputed(entry, () => []).push(write);
+      }
+    }
+  }
+  return groups;
+}
+
+/** The prefix and its figures tell of other people's keys, so only a caller who may read them all learns them. */
+function refusalBy({ prefix, limitBytes, usedBytes }: PrefixQuota, addedBytes: number, { auth, caller }: Space): KvError {
+  const mayRead = checkRange(auth, caller, "read", { key: prefix, rangeEnd: prefixEnd(prefix) }) === undefined;
+  return mayRead ? { ...kvError("prefix-full", limitBytes, usedBytes + addedBytes), prefix } : kvError("prefix-full");
+}
