@@ -35,6 +35,7 @@ import { noteTimes } from "./synod/keyspace/revision-times.ts";
 import { type LogoutOptions, logoutService } from "./synod/logout-service.ts";
 import { memberService } from "./synod/member-service.ts";
 import { type MultiPaxosOptions, multiPaxosService } from "./synod/multi-paxos-service.ts";
+import { quotaService } from "./synod/quota-service.ts";
 import { recordingService } from "./synod/recording/recording-service.ts";
 import { sessionService } from "./synod/session-service.ts";
 import { type TrialCall, trialService } from "./synod/trial-service.ts";
@@ -166,6 +167,7 @@ export function clientRpcs({
     ...recordingService(server),
     ...clientsService(server),
     ...keyspaceService({ server, times: noteTimes(server, noteEveryMs) }),
+    ...quotaService({ server, config }),
     ...trialService(trial),
   ];
 }

@@ -15,3 +15,8 @@ export function byteString(bytes: Uint8Array): string {
   }
   return text;
 }
+
+/** The bytes in double quotes and in printable ASCII, so that they pass through a trailer or a log unchanged. Others become `\xNN`. */
+export function quotedBytes(bytes: Uint8Array): string {
+  return `"${byteString(bytes).replace(/[^ -~]|["\\]/g, (one) => `\\x${one.charCodeAt(0).toString(16).padStart(2, "0")}`)}"`;
+}

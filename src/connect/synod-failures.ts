@@ -18,7 +18,7 @@ const SYNOD_HINTS: Hints = {
   byServerCode: [
     ...HINTS.byServerCode,
     ["disk-full", "synod status\nshows the state of each disk"],
-    ["quota-exceeded", "delete keys, or raise quota_bytes on every server"],
+    ["quota-exceeded", "synod du\nshows what takes the room"],
   ],
   byCode: {
     ...HINTS.byCode,

@@ -3,6 +3,7 @@
  * A write counts as made only by the call whose own command the state machine ran.
  */
 
+import { quotedBytes } from "../../../base/byte-string.ts";
 import type { Auth } from "../../../core/kv/auth/auth-table.ts";
 import type { Access, Caller as UserId } from "../../../core/kv/auth/model.ts";
 import { checkRange } from "../../../core/kv/auth/rights.ts";
@@ -41,7 +42,10 @@ export function audited(
   const target = targetOf(command);
   const writes = (): readonly Span[] => spansOf(outline).filter(({ op }) => ACCESS_OF[op] === "write");
   const isWanted =
-    command.kind === "setAlarm" || command.kind === "setFence" || (wantsWrites && (target !== undefined || writes().length > 0));
+    command.kind === "setAlarm" ||
+    command.kind === "setFence" ||
+    command.kind === "setPrefixQuota" ||
+    (wantsWrites && (target !== undefined || writes().length > 0));
   const record = (result: string, about: About): void =>
     who.record(result, { target, ...about, session: number?.session, seq: number?.seq });
   let success = "ok";
@@ -133,6 +137,8 @@ function targetOf(command: Command): string | undefined {
       return `lease ${hexOf(command.lease)}`;
     case "compact":
       return `history up to revision ${command.revision}`;
+    case "setPrefixQuota":
+      return `quota of ${quotedBytes(command.prefix)}: ${command.limitBytes === undefined ? "none" : `${command.limitBytes} bytes`}`;
     case "setFence":
       return `${command.isRaised ? "raise" : "lift"} the fence`;
     case "setAlarm":

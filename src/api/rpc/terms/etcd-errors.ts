@@ -16,6 +16,8 @@ const STATUS_OF: Partial<Readonly<Record<KvErrorKind, GrpcStatus>>> = {
   compacted: GRPC_STATUS.OUT_OF_RANGE,
   "future-revision": GRPC_STATUS.OUT_OF_RANGE,
   "quota-exceeded": GRPC_STATUS.RESOURCE_EXHAUSTED,
+  "prefix-full": GRPC_STATUS.RESOURCE_EXHAUSTED,
+  "too-many-quotas": GRPC_STATUS.FAILED_PRECONDITION,
   "reply-too-large": GRPC_STATUS.RESOURCE_EXHAUSTED,
   "lease-not-found": GRPC_STATUS.NOT_FOUND,
   "lease-exists": GRPC_STATUS.FAILED_PRECONDITION,
@@ -27,7 +29,14 @@ const STATUS_OF: Partial<Readonly<Record<KvErrorKind, GrpcStatus>>> = {
 /** Refusals that only writes with sessions can get. etcd has no texts for them, and such clients know ours. */
 const OF_SESSIONS: ReadonlySet<KvErrorKind> = new Set(["session-expired", "stale-sequence", "too-many-outstanding", "reply-dropped"]);
 /** Refusals whose remedy etcd's text does not tell. */
-const WITH_DETAIL: ReadonlySet<KvErrorKind> = new Set(["quota-exceeded", "key-too-large", "value-too-large", "too-many-leases", "fenced"]);
+const WITH_DETAIL: ReadonlySet<KvErrorKind> = new Set([
+  "quota-exceeded",
+  "prefix-full",
+  "key-too-large",
+  "value-too-large",
+  "too-many-leases",
+  "fenced",
+]);
 
 /** For calls that require a leader. Go's client does not retry it, and returns it to its caller. */
 export const NO_LEADER: Failure = { status: GRPC_STATUS.UNAVAILABLE, text: "etcdserver: no leader", trailers: [] };

@@ -1,5 +1,6 @@
 /** Expected errors as gRPC statuses. Each text says what is wrong, what is allowed, and whether a write may have happened. */
 
+import { quotedBytes } from "../../../base/byte-string.ts";
 import { type AuthErrorKind, isAuthError } from "../../../core/kv/auth/errors.ts";
 import { errorText, type KvError, type KvErrorKind } from "../../../core/kv/error.ts";
 import type { Obstacle, StoreError } from "../../../core/server/terms/store-error.ts";
@@ -41,6 +42,9 @@ export function trailersOf(outcome: StoreError["outcome"], code: ErrorCode | und
 export function codeOf({ kind, limit }: KvError): ErrorCode {
   if (kind === "key-too-large" || kind === "value-too-large" || kind === "reply-too-large") {
     return "too-large";
+  }
+  if (kind === "prefix-full") {
+    return "quota-exceeded";
   }
   return kind === "too-many-leases" || (kind === "quota-exceeded" && limit === 0) ? "no-space" : kind;
 }
@@ -109,6 +113,8 @@ function wordsOf(error: KvError, isDoubtful: boolean): Refused {
             : `The store is full: keys and values may take ${error.limit} bytes, and with this write they would take ${error.size}. Nothing was written. Delete keys, or raise quota_bytes on every server.`,
         outcome: "not-applied",
       };
+    case "prefix-full":
+      return { status: GRPC_STATUS.RESOURCE_EXHAUSTED, text: prefixFull(error), outcome: "not-applied" };
     case "fenced":
       return { status: GRPC_STATUS.FAILED_PRECONDITION, text: FENCED, outcome: "not-applied" };
     case "key-too-large":
@@ -143,6 +149,14 @@ function wordsOf(error: KvError, isDoubtful: boolean): Refused {
       // A reply that was dropped stands for a write that took place.
       return { status: GRPC_STATUS.INTERNAL, text: errorText(error.kind), outcome: "unknown" };
   }
+}
+
+function prefixFull({ prefix, limit, size }: KvError): string {
+  const what =
+    prefix === undefined
+      ? "A prefix of these keys has reached its quota."
+      : `The prefix ${quotedBytes(prefix)} is full: its quota is ${limit} bytes, and with this write it would take ${size}.`;
+  return `${what} Nothing was written. Delete keys there, or have root raise it with \`synod quota set\`.`;
 }
 
 function sessionExpired(isDoubtful: boolean): Refused {

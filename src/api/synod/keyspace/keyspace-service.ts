@@ -94,7 +94,7 @@ export function keyspaceService({ server, times }: KeyspaceOptions): readonly Rp
 }
 
 /** Declares a call that waits for its turn to read. `check` may throw a Refusal before that. */
-function reading(server: KeyspaceOptions["server"]) {
+export function reading(server: KeyspaceOptions["server"]) {
   return <In extends DescMessage, Out extends DescMessage>(
     method: DescMethodUnary<In, Out>,
     serve: (request: MessageShape<In>, reader: Reader<MessageInitShape<Out>>) => void,
