@@ -5,6 +5,7 @@ import { EMPTY_BYTES } from "../base/bytes.ts";
 import type { Caller } from "../client/calls/caller.ts";
 import { hasCode } from "../client/checks.ts";
 import type { PrefixQuota } from "../core/kv/kv-store.ts";
+import { type CliError, refusal } from "../terminal/errors.ts";
 import { methodOf } from "./admin-client.ts";
 
 const SET = methodOf(Quotas.method.set);
@@ -38,10 +39,20 @@ export async function listQuotas(caller: Caller, prefix: Uint8Array = EMPTY_BYTE
 }
 
 export async function setQuota(caller: Caller, prefix: Uint8Array, limitBytes: number): Promise<void> {
-  await caller.write(SET, { prefix, limitBytes: BigInt(limitBytes) });
+  await caller.writeOnce(SET, { prefix, limitBytes: BigInt(limitBytes) }).catch(rethrow);
 }
 
 /** Whether the prefix had a quota. */
 export async function removeQuota(caller: Caller, prefix: Uint8Array): Promise<boolean> {
-  return (await caller.write(REMOVE, { prefix })).removed;
+  return (await caller.writeOnce(REMOVE, { prefix }).catch(rethrow)).removed;
+}
+
+/** The failure of a command that needs quotas, at a server that knows none. */
+export function noQuotas(): CliError {
+  const hint = "synod upgrade finish\nonce every server runs this release; a store in etcd must move to Synod first";
+  return refusal("this server knows no quotas of prefixes: it is etcd, or an earlier release of Synod", hint);
+}
+
+function rethrow(error: unknown): never {
+  throw hasCode(error, "unsupported") ? noQuotas() : error;
 }

@@ -12,6 +12,7 @@ import { markBootstrapped } from "../mark-bootstrapped.ts";
 import { handover, member } from "../member/command.ts";
 import { migrate } from "../migrate/command.ts";
 import { client } from "../prompt/command.ts";
+import { quota } from "../quota/command.ts";
 import { recover } from "../recover/command.ts";
 import { restore, snapshotRestore } from "../restore/command.ts";
 import { config, server } from "../server/command.ts";
@@ -60,6 +61,7 @@ export const SYNOD: Program = {
       status,
       top,
       du,
+      quota,
       webConsole,
       server,
       config,
