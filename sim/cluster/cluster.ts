@@ -272,6 +272,7 @@ function configOf(
     audience: "machine",
     auditLog: users === undefined ? null : "/audit.log",
     auditWrites: "true",
+    auditPrefixes: null,
     plainText: true,
     logLevel: "info",
     logFormat: "json",

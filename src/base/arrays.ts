@@ -4,12 +4,12 @@ export function lastOf<T>(array: readonly T[]): T | undefined {
 }
 
 /** Binary search: the number of leading items for which `isBefore` holds. It must hold for no later item. */
-export function partitionPoint<T>(sorted: readonly T[], isBefore: (item: T) => boolean): number {
+export function partitionPoint<T>(sorted: ArrayLike<T>, isBefore: (item: T, at: number) => boolean): number {
   let low = 0;
   let high = sorted.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (isBefore(sorted[middle] as T)) {
+    if (isBefore(sorted[middle] as T, middle)) {
       low = middle + 1;
     } else {
       high = middle;

@@ -31,7 +31,7 @@ const AROUND: ReadonlyArray<readonly [names: RegExp, both: string, beside?: stri
   [/^peer_client_/, PEERS, "--peer-client-cert PEER_CLIENT_CERT --peer-client-key PEER_CLIENT_KEY"],
   [/^peer_/, PEERS],
   [/^jwt_/, "", JWT],
-  [/^audit_writes$/, "--audit-log AUDIT_LOG"],
+  [/^audit_(writes|prefixes)$/, "--audit-log AUDIT_LOG"],
   [/^allowed_hosts$/, "--strict-hosts true"],
 ];
 

@@ -74,10 +74,10 @@ async function jwtOf({ jwtMethod: method, jwtKey, jwtPublicKey }: ServerConfig):
 }
 
 /** The file is opened for each write, so rotating it needs no signal. */
-async function auditOf({ auditLog: path, auditWrites, name }: ServerConfig, log: Logger): Promise<Audit> {
+async function auditOf({ auditLog: path, auditWrites, auditPrefixes: prefixes, name }: ServerConfig, log: Logger): Promise<Audit> {
   const append = path === null ? null : (lines: string) => appendFile(path, lines, { mode: 0o600 });
   await attempt("audit_log", () => append?.(""), "a file in a directory that exists, and that this user may write");
-  return new Audit({ append, server: name, wantsWrites: auditWrites === "true", log, clock: new NodeClock() });
+  return new Audit({ append, server: name, wantsWrites: auditWrites === "true", prefixes, log, clock: new NodeClock() });
 }
 
 async function attempt<T>(what: string, work: () => T | Promise<T>, remedy = "a file that this user may read"): Promise<T> {

@@ -42,7 +42,7 @@ export type AuthContext = {
     readonly rights: Pick<Server["rights"], "onRightsChanged">;
   };
   readonly logins: Pick<Logins, "identify" | "lapseOf" | "hold">;
-  readonly audit: Pick<Audit, "isOn" | "wantsWrites" | "record">;
+  readonly audit: Pick<Audit, "isOn" | "wantsWrites" | "within" | "record">;
   readonly clients?: ClientLog;
   /** Default: everybody. */
   readonly audience?: Audience;
@@ -198,8 +198,8 @@ export class Who {
   }
 
   private audited(command: Command, waiter: WriteWaiter, number?: WriteNumber): WriteWaiter {
-    const { isOn, wantsWrites } = this.context.guard.audit;
-    return isOn ? audited(this, command, waiter, { wantsWrites, number }) : waiter;
+    const { isOn, wantsWrites, within } = this.context.guard.audit;
+    return isOn ? audited(this, command, waiter, { wantsWrites, within, number }) : waiter;
   }
 
   /** An enable needs the user root, so a store without users saves the bytes. */

@@ -27,6 +27,7 @@ import { LEVEL_MAX, LEVEL_MIN } from "../../base/levels.ts";
 import { type Auth, AuthTable } from "./auth/auth-table.ts";
 import { loadUsers } from "./auth/listing.ts";
 import { type Caller, NOBODY, type UserListing } from "./auth/model.ts";
+import { ALL_KEYS, keysWithin } from "./auth/ranges.ts";
 import { checkOwner, checkRange as checkRight, isProofStale, mayReadReply } from "./auth/rights.ts";
 import { type KvError, kvError } from "./error.ts";
 import type {
@@ -127,10 +128,10 @@ export class Store implements KvStore {
       const { payload, commandFrom, commandEnd } = present(this.batch, "a command is being applied").cursor;
       return payload.subarray(commandFrom, commandEnd);
     },
-    keysOfLease: (most) => {
+    keysOfLease: (most, within = ALL_KEYS) => {
       const { log, versions } = this.mvcc;
-      const count = log.end - this.workFrom;
-      return { keys: Array.from({ length: Math.min(count, most) }, (_, i) => versions.keyOf(log.at(this.workFrom + i))), count };
+      const keyAt = (at: number): Uint8Array => versions.keyOf(log.at(this.workFrom + at)); // a lease deletes them in order
+      return keysWithin(within, { length: log.end - this.workFrom, keyAt }, most);
     },
   };
 

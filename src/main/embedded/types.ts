@@ -138,6 +138,8 @@ export type ClusterOptions = {
   readonly auditLog?: string;
   /** Whether `auditLog` also gets a line for each write of keys. */
   readonly auditWrites?: boolean;
+  /** Prefixes, with commas: `auditLog` gets the writes of these keys, and no others. */
+  readonly auditPrefixes?: string;
   /** For tests: share of messages that this server refuses or ignores. */
   readonly failRate?: number;
   /** Heartbeat interval. */

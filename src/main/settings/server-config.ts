@@ -15,7 +15,7 @@ import { checkAll, merge, type Origin, type RawSettings, type RawValue, SettingE
 import { usualSecretFile } from "./secret-file.ts";
 import { serverAddresses } from "./server-addresses.ts";
 import { allowedFor, flagOf, SETTINGS, type Setting, settingNamed } from "./settings.ts";
-import { tlsSettings } from "./tls-settings.ts";
+import { listOf, tlsSettings } from "./tls-settings.ts";
 
 /** One line of `synod config show`. */
 export type ShownSetting = {
@@ -105,7 +105,7 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
     emptyRootPassword: (root.rootPassword ?? root.rootPasswordFile) === null ? options.emptyRootPassword : undefined,
     audience: audienceOf({ ...scalars, ...tls, ...root }, hasEtcdFlags(options)),
     ...jwtFiles(path, scalars),
-    auditLog: auditFile(path, scalars),
+    ...auditSettings(merged, path("audit_log") ?? null, scalars),
     logFile: path("log_file") ?? null,
     clusterToken: clusterToken(merged),
     onlyJoins: addresses.join.length > 0 && options.etcdFlags?.get("initial-cluster-state")?.text === "existing",
@@ -392,11 +392,17 @@ function jwtFiles(
   return { jwtKey, jwtPublicKey };
 }
 
-function auditFile(path: (name: string) => string | undefined, { auditWrites }: ScalarSettings): string | null {
-  if (auditWrites === "true" && path("audit_log") === undefined) {
-    throw new SettingError("audit_writes is true and audit_log is not set", "audit_log:'FILE'");
+function auditSettings(
+  merged: RawSettings,
+  auditLog: string | null,
+  { auditWrites }: ScalarSettings,
+): Pick<ServerConfig, "auditLog" | "auditPrefixes"> {
+  const auditPrefixes = listOf(merged, "audit_prefixes");
+  if (auditLog === null && (auditWrites === "true" || auditPrefixes !== null)) {
+    const given = auditPrefixes === null ? "audit_writes is true" : "audit_prefixes is set";
+    throw new SettingError(`${given} and audit_log is not set`, "audit_log:'FILE'");
   }
-  return path("audit_log") ?? null;
+  return { auditLog, auditPrefixes };
 }
 
 /** Whether `name` was given by a flag or the argument, which beat the environment. */

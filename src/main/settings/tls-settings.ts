@@ -106,7 +106,7 @@ function isByEtcdName(merged: RawSettings, name: string): boolean {
 }
 
 /** The items of a setting with commas; null if it is not given. As in CSV, an item in double quotes may have commas, or be empty. */
-function listOf(merged: RawSettings, name: string): readonly string[] | null {
+export function listOf(merged: RawSettings, name: string): readonly string[] | null {
   const given = merged.get(name)?.[0];
   const items =
     given &&

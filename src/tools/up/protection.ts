@@ -36,6 +36,7 @@ const PROTECTING = [
   "cert_users",
   "audit_log",
   "audit_writes",
+  "audit_prefixes",
 ];
 
 /** The protecting settings that were given. */

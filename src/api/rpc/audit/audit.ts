@@ -3,6 +3,9 @@
  * a value, a password or a token. Lines that cannot be written are counted, and the next line that can tells how many.
  */
 import { isUtf8 } from "../../../base/native.ts";
+import { utf8Encode } from "../../../base/utf8.ts";
+import { mergeRanges, type Ranges } from "../../../core/kv/auth/ranges.ts";
+import { prefixEnd } from "../../../core/kv/model.ts";
 import type { Clock, TimerHandle } from "../../../core/ports/clock.ts";
 import type { Logger } from "../../../core/server/terms/logger.ts";
 import type { Caller } from "../../../grpc/terms/caller.ts";
@@ -68,14 +71,18 @@ export type AuditOptions = {
   /** The name of this server. */
   readonly server: string;
   readonly wantsWrites: boolean;
+  /** If there are any, the writes below them are recorded, and no others. */
+  readonly prefixes?: readonly string[] | null;
   readonly log: Logger;
   readonly clock: Clock;
 };
 
 export class Audit {
   readonly isOn: boolean;
-  /** Whether each write of keys is to be recorded. */
+  /** Whether writes of keys are to be recorded. */
   readonly wantsWrites: boolean;
+  /** The keys whose writes are wanted, unless that is all of them. */
+  readonly within?: Ranges | undefined;
   /** The lines lost since the start. */
   lost = 0;
   private readonly options: AuditOptions;
@@ -90,7 +97,9 @@ export class Audit {
   constructor(options: AuditOptions) {
     this.options = options;
     this.isOn = options.append !== null;
-    this.wantsWrites = this.isOn && options.wantsWrites;
+    const ranges = options.prefixes?.map((prefix) => utf8Encode(prefix)).map((key) => ({ key, rangeEnd: prefixEnd(key) }));
+    this.within = ranges && mergeRanges(ranges);
+    this.wantsWrites = this.isOn && (options.wantsWrites || ranges !== undefined);
   }
 
   /** Keys are copied before this returns. */

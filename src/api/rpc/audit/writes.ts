@@ -6,6 +6,7 @@
 import { quotedBytes } from "../../../base/byte-string.ts";
 import type { Auth } from "../../../core/kv/auth/auth-table.ts";
 import type { Access, Caller as UserId } from "../../../core/kv/auth/model.ts";
+import { covers, meeting, type Ranges } from "../../../core/kv/auth/ranges.ts";
 import { checkRange } from "../../../core/kv/auth/rights.ts";
 import { errorText, type KvError, type KvErrorKind } from "../../../core/kv/error.ts";
 import { NO_LEASE, type Operation, type OperationResult, type RangeEnd } from "../../../core/kv/model.ts";
@@ -33,14 +34,14 @@ export function audited(
   who: Recorder,
   command: Command,
   waiter: WriteWaiter,
-  { wantsWrites, number }: { readonly wantsWrites: boolean; readonly number: WriteNumber | undefined },
+  { wantsWrites, within, number }: Pick<Audit, "wantsWrites" | "within"> & { readonly number: WriteNumber | undefined },
 ): WriteWaiter {
   if (command.kind === "auth") {
     return waiter;
   }
   const outline = isOperation(command) ? outlineOf(command) : undefined;
   const target = targetOf(command);
-  const writes = (): readonly Span[] => spansOf(outline).filter(({ op }) => ACCESS_OF[op] === "write");
+  const writes = (): readonly Span[] => spansOf(outline).filter((span) => ACCESS_OF[span.op] === "write" && touches(span, within));
   const isWanted =
     command.kind === "setAlarm" ||
     command.kind === "setFence" ||
@@ -63,8 +64,11 @@ export function audited(
     } else if (isWanted && repeat) {
       record("repeated", { ...aboutAll(writes()), revision: reply.revision, repeat });
     } else if (isWanted) {
-      const deleted = reply.kind === "leaseEnded" && typeof execution === "object" ? keysOfLease(execution) : [];
-      for (const about of outline === undefined ? (deleted.length > 0 ? deleted : [{}]) : writtenBy(outline, reply)) {
+      const written = outline && writtenBy(outline, reply).filter((span) => touches(span, within));
+      const deleted = reply.kind === "leaseEnded" && typeof execution === "object" ? keysOfLease(execution, within) : undefined;
+      // Without prefixes, the end of a lease has a line even if it had no keys.
+      const isBare = deleted?.length === 0 && within === undefined;
+      for (const about of isBare ? [{}] : (written ?? deleted ?? [{}])) {
         record(success, { ...about, revision: reply.revision });
       }
     }
@@ -96,7 +100,7 @@ export function auditExpiries({ leases }: Pick<Server, "leases">, audit: Audit, 
   leases.onExpiry(({ revision }, execution) => {
     if (execution.slot() > appliedBefore) {
       const target = targetOf(decodeCommand(execution.command()));
-      for (const about of keysOfLease(execution)) {
+      for (const about of keysOfLease(execution, audit.within)) {
         audit.record({ call: "lease expiry", target, ...about, revision, result: "applied" });
       }
     }
@@ -180,7 +184,7 @@ function spansOf(outline: Outline | undefined): readonly Span[] {
   return [...outline.success, ...outline.failure, ...outline.compares].flatMap(spansOf);
 }
 
-function writtenBy(outline: Outline | undefined, result: Reply | OperationResult): readonly About[] {
+function writtenBy(outline: Outline | undefined, result: Reply | OperationResult): ReadonlyArray<Span & About> {
   if (outline === undefined || result.kind === "range") {
     return [];
   }
@@ -191,8 +195,12 @@ function writtenBy(outline: Outline | undefined, result: Reply | OperationResult
   return results.flatMap((inner, at) => writtenBy((succeeded ? outline.success : outline.failure)[at], inner));
 }
 
-function keysOfLease(execution: Execution): readonly About[] {
-  const { keys, count } = execution.keysOfLease(LEASE_KEYS_MAX);
+function touches({ key, rangeEnd }: Span, within: Ranges | undefined): boolean {
+  return within === undefined || (rangeEnd === undefined ? covers(within, key) : meeting(within, { key, rangeEnd }).length > 0);
+}
+
+function keysOfLease(execution: Execution, within: Ranges | undefined): readonly About[] {
+  const { keys, count } = execution.keysOfLease(LEASE_KEYS_MAX, within);
   const named = keys.map((key): About => ({ op: "delete", key, deleted: 1 }));
   return count > keys.length ? [...named, { op: "delete", deleted: count - keys.length }] : named;
 }

@@ -77,8 +77,28 @@ export function coverTogether(sets: readonly Ranges[], wanted: KeyRange): boolea
 }
 
 /** The ranges that may hold a key of `wanted`. */
-function meeting(ranges: Ranges, { key, rangeEnd }: KeyRange): Ranges {
+export function meeting(ranges: Ranges, { key, rangeEnd }: KeyRange): Ranges {
   const from = partitionPoint(ranges, (range) => !isOpenEnd(range.rangeEnd) && compareBytes(range.rangeEnd, key) <= 0);
   const end = partitionPoint(ranges, (range) => isOpenEnd(rangeEnd) || compareBytes(range.key, rangeEnd) < 0);
   return ranges.slice(from, end);
+}
+
+/** Of keys in ascending order, the first `most` that lie in `ranges`, and the number of all that do. It searches, and reads few others. */
+export function keysWithin(
+  ranges: Ranges,
+  { length, keyAt }: { readonly length: number; readonly keyAt: (at: number) => Uint8Array },
+  most: number,
+): { readonly keys: readonly Uint8Array[]; readonly count: number } {
+  const countBelow = (bound: Uint8Array): number => partitionPoint({ length }, (_, at) => compareBytes(keyAt(at), bound) < 0);
+  const keys: Uint8Array[] = [];
+  let count = 0;
+  for (const { key, rangeEnd } of ranges) {
+    const from = countBelow(key);
+    const end = isOpenEnd(rangeEnd) ? length : countBelow(rangeEnd);
+    for (let at = from; at < end && keys.length < most; at++) {
+      keys.push(keyAt(at));
+    }
+    count += end - from;
+  }
+  return { keys, count };
 }

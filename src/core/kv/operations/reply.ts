@@ -2,8 +2,10 @@
  * The replies to commands. Most replies are a revision and a count and are kept as numbers; the others are kept in their encoded form, so
  * that a repeated request gets the very same reply. Never holds views into the store.
  */
+
 import { unreachable } from "../../../base/assert.ts";
 import { ByteReader, ByteWriter, MalformedBytes } from "../../../base/bytes.ts";
+import type { Ranges } from "../auth/ranges.ts";
 import { errorKindOf, errorNumber, type KvError } from "../error.ts";
 import type { DeleteRangeResult, LeaseId, OperationResult, Pair, PutResult, Revision, SessionId, TxnResult } from "../model.ts";
 import { leaseId, revision, sessionId } from "../model.ts";
@@ -33,8 +35,8 @@ export interface Execution {
   slot(): number;
   /** Its bytes in the log. */
   command(): Uint8Array;
-  /** Of a command that ended a lease: the first keys that it deleted, and the number of all. */
-  keysOfLease(most: number): { readonly keys: readonly Uint8Array[]; readonly count: number };
+  /** Of a command that ended a lease: the first keys that it deleted `within` these ranges, and the number of all there. */
+  keysOfLease(most: number, within?: Ranges): { readonly keys: readonly Uint8Array[]; readonly count: number };
 }
 
 /** Receives each reply in the order of application. The reply may be kept. Must not call the store. */

@@ -319,6 +319,7 @@ export const SETTING_TABLE = {
   ),
   auditLog: text("cluster", "path", "/var/log/synod/audit.log", "file for the audit log: logins, refusals, changes of users and members"),
   auditWrites: choice("cluster", ["true", "false"], "false", "whether audit_log also gets a line for each write of keys"),
+  auditPrefixes: text("cluster", "name", "config/,flags/", "prefixes, with commas: audit_log gets the writes of these keys, and no others"),
   logLevel: { ...choice("own", ["fatal", "error", "warn", "info", "debug", "trace"], "info", "log level"), example: "'info'" },
   logFormat: choice("own", ["auto", "json", "pretty"], "auto", "log format; auto: pretty on a terminal, json elsewhere"),
   logFields: choice("own", ["pino", "zap"], "pino", "fields of a log line in JSON; zap: the level as a word, and ts, as in etcd"),
@@ -569,6 +570,8 @@ export type ServerConfig = Omit<ScalarSettings, "electable" | "plainText"> & {
   readonly jwtPublicKey: string | null;
   readonly auditLog: string | null;
   readonly logFile: string | null;
+  /** The audit log gets the writes below these, whatever `auditWrites` says. Null if not given. */
+  readonly auditPrefixes: readonly string[] | null;
   /** The password itself, used instead of `rootPasswordFile`; null if not given. */
   readonly rootPassword: string | null;
   /** The variable that should hold the root password and is empty, if that must stop a server without data. */

@@ -90,6 +90,7 @@ test("defaults", () => {
     isPlainTextChosen: false,
     auditLog: null,
     auditWrites: "false",
+    auditPrefixes: null,
     plainText: true,
     logLevel: "info",
     logFormat: "auto",
