@@ -1,6 +1,7 @@
 /** Every kept version of a key, newest first, each with its difference from the one before, and a way back to it. */
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
+import { isTimeKnown } from "../../../src/api/operator/write-time.ts";
 import { countText, sizeText, whenText } from "../../parts/format.ts";
 import { diffLines, inBrief } from "./diff.ts";
 import { Difference } from "./difference.tsx";
@@ -68,10 +69,10 @@ export function History({ log, onRestore, onMore }: Props): JSX.Element {
   );
 }
 
-/** `9 min ago`. Of what is older than the server that was asked, only a bound is known: `over 9 min ago`, `before 21:03`. */
-export function writtenText({ afterMs, beforeMs }: Version): string {
-  const when = whenText(beforeMs, Date.now());
-  if (afterMs !== 0) {
+/** `9 min ago`. Where the server knows only a bound: `over 9 min ago`, `before 21:03`. */
+export function writtenText(version: Version): string {
+  const when = whenText(version.beforeMs, Date.now());
+  if (isTimeKnown(version, Date.now())) {
     return when;
   }
   return when === "just now" ? "earlier" : `${when.endsWith(" ago") ? "over" : "before"} ${when}`;

@@ -5,12 +5,14 @@ import { badArgument, type CliError, refusal } from "../../terminal/errors.ts";
 import { type Flags, numberFlag, textFlag } from "../../terminal/flags.ts";
 import { changeLine } from "../../terminal/output/change.ts";
 import { type Line, note, printEach } from "../../terminal/output/print.ts";
+import { isTerminal } from "../../terminal/output/screen.ts";
 import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
 import type { Command } from "../frame/command.ts";
 import { readChanges } from "./changes.ts";
 import { printJsonList } from "./json-list.ts";
+import type { Written } from "./written.ts";
 
-type Version = { readonly revision: number; readonly version: number; readonly value: string };
+type Version = Partial<Written> & { readonly revision: number; readonly version: number; readonly value: string };
 
 /** Goes back to the creation of the key. */
 export const history: Command = {
@@ -19,22 +21,29 @@ export const history: Command = {
   summary: "show the earlier values of a key, newest first",
   args: { "<key>": "the key" },
   flags: { "--rev <revision>": "begin at this revision; needed for a deleted key", "--limit <n>": "show at most this many versions" },
-  formats: ["simple", "json"],
-  notes: "The columns are revision, version and value.",
+  formats: ["simple", "table", "json"],
+  notes: `The columns are revision, version and value. On a terminal, or with -w table, the time in UTC comes before the value.
+A server knows the times since its start, older ones less exactly. etcd knows none.
+In JSON, a write lies between writtenAfter and writtenBefore; null is unknown.`,
   async run({ args: [key = ""], flags, caller }) {
     const limit = numberFlag(flags, "limit", 1);
+    const { WriteTimes, writtenText } = await import("./written.ts");
+    const hasTimes = isTerminal() || ["table", "json"].includes(textFlag(flags, "writeOut") ?? "");
+    const times = hasTimes ? new WriteTimes(caller, bytesOf(key), limit) : undefined;
     let [count, oldest] = [0, 0];
     async function* versions(): AsyncGenerator<readonly Version[], void> {
       for await (const { pairs } of readHistory(caller, bytesOf(key), { at: numberFlag(flags, "rev", 1), limit })) {
         count += pairs.length;
         oldest = pairs.at(-1)?.version ?? oldest;
-        yield pairs.map(({ modRevision, version, value }) => ({ revision: modRevision, version, value: textOf(value) }));
+        for (const { modRevision: revision, version, value } of pairs) {
+          yield [{ revision, version, value: textOf(value), ...(await times?.of(revision)) }];
+        }
       }
       if (count === 0) {
         throw absent(key);
       }
     }
-    await printPages(versions(), versionLine, flags);
+    await printPages(versions(), (one) => versionLine(one, hasTimes ? `${writtenText(one)}  ` : ""), flags);
     if (count !== limit && oldest !== 1) {
       note("Older versions were compacted.");
     }
@@ -65,8 +74,8 @@ async function printPages<T extends object>(pages: AsyncIterable<readonly T[]>, 
   }
 }
 
-function versionLine({ revision, version, value }: Version): string {
-  return `${String(revision).padStart(7)}  v${String(version).padEnd(4)} ${printable(value)}`;
+function versionLine({ revision, version, value }: Version, time: string): string {
+  return `${String(revision).padStart(7)}  v${String(version).padEnd(4)} ${time}${printable(value)}`;
 }
 
 function requiredRevision(flags: Flags): number {

@@ -1,11 +1,12 @@
 // Only in a full run.
 /** The commands that etcdctl does not have, run as a user runs them against a real server. Each test has its own keys. */
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
 import { bytes } from "../../../src/client/index.ts";
+import { until } from "../../support/wait.ts";
 import { User } from "./user.ts";
 
 const user = await User.create();
@@ -29,6 +30,30 @@ test("ls counts across pages", async () => {
   await Promise.all([...numbered("wide/a/"), ...numbered("wide/b"), "wide/c/1"].map((key) => db.put(key, "")));
   const expected = [{ prefix: "wide/a/", count: 600 }, ...numbered("wide/b").map((key) => ({ key })), { prefix: "wide/c/", count: 1 }];
   deepEqual(JSON.parse(await user.output("ls wide/ -w json")), expected);
+});
+
+test("history has the times on a terminal and in JSON, and only a bound for what is older than the server", async () => {
+  const versions = async () => JSON.parse(await user.output("history timed -w json"));
+  await db.put("timed", "old");
+  await user.cluster.server(0).stop();
+  user.cluster.start();
+  await until("the server's first note", async () => {
+    await db.put("probe", "");
+    return JSON.parse(await user.output("history probe --limit 1 -w json"))[0].writtenAfter;
+  });
+  const from = Date.now();
+  await db.put("timed", "new");
+  const [end, [young, old]] = [Date.now(), await versions()];
+  deepEqual(Object.keys(young), ["revision", "version", "value", "writtenAfter", "writtenBefore"]);
+  ok(Date.parse(young.writtenAfter) <= end && from <= Date.parse(young.writtenBefore));
+  deepEqual([old.writtenAfter, Date.parse(old.writtenBefore) <= from], [null, true]);
+  const shown = /v2 +(before )?[-\d]+T[:\d]+Z {2}new\r?\n.* v1 +before [-\d]+T[:\d]+Z {2}old/;
+  match(await user.output("history timed -w table"), shown);
+  using terminal = user.inTerminal("synodctl history timed");
+  await terminal.prints(shown);
+
+  await Promise.all(Array.from({ length: 120 }, () => db.put("timed", "")));
+  equal((await versions()).filter(({ writtenBefore }: typeof old) => writtenBefore !== null).length, 122);
 });
 
 test("history, diff and revert reach back to the compaction", async () => {

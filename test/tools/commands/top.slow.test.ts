@@ -109,6 +109,11 @@ testOnBoth("top and du, with users on", CHEAP_LOGINS, async (servers, t) => {
     }
   });
 
+  await t.test("history knows no time on etcd, and shows a user those of its own keys on Synod", async () => {
+    const { stdout, stderr } = await synod(flagsFor(servers, "history", "app/x", "--limit=1", "-w", "table", ...POLITE));
+    match(stdout, isSynod ? /:\d\dZ {2}v\n$/ : / time unknown {2}v\n$/, stderr);
+  });
+
   await t.test("another user sees only the writes to its own keys", async () => {
     using top = startTop(servers, ...POLITE);
     const { rows, notes } = await top.until("its writes", (sample) => sample.rows.length > 0);
