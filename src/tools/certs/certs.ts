@@ -59,15 +59,23 @@ export async function runCerts({ flags }: Job): Promise<void> {
       await folder.issue(stemOf("user", name), { kind: "user", name }, authority);
     }
   }
+  const earlier = isFirst ? earlierFolderOf(servers) : undefined;
   if (isFirst) {
-    folder.addSecret(PASSWORD_FILE, `${randomBytes(16).toString("hex")}\n`);
+    folder.addSecret(PASSWORD_FILE, earlier?.read(PASSWORD_FILE) ?? `${randomBytes(16).toString("hex")}\n`);
   }
   if (isFirst && !isForUp(servers.map(([host = ""]) => host))) {
-    folder.addSecret(SECRET_FILE, `${randomBytes(SECRET_BYTES).toString("hex")}\n`);
+    folder.addSecret(SECRET_FILE, earlier?.read(SECRET_FILE) ?? `${randomBytes(SECRET_BYTES).toString("hex")}\n`);
   }
   interruption(); // a signal must not leave half of the files
   folder.save();
-  await printText(report(folder, isFirst));
+  await printText(report(folder, isFirst, earlier));
+}
+
+/** The usual folder, if it has a certificate for one of `servers`. New CAs are then for its cluster, which a new secret would split. */
+function earlierFolderOf(servers: ReadonlyArray<readonly string[]>): Folder | undefined {
+  const usual = new Folder(usualDirectory(), new Date());
+  const hosts = servers.map(([host = ""]) => host);
+  return !isForUp(hosts) && hosts.some((host) => existsSync(usual.pathOf(`${stemOf("server", host)}.crt`))) ? usual : undefined;
 }
 
 /** Inside an earlier run's folder, that folder: new CAs there would sign certificates that no server takes. */

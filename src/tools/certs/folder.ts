@@ -7,6 +7,7 @@ import { createPrivateKey, generateKeyPairSync, type KeyObject, X509Certificate 
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { zeroBytesNote } from "../../base/encoding.ts";
+import { PEM_CERTIFICATE } from "../../grpc/tls/chain.ts";
 import { type Authority, canSign, namesIn, type Subject, sign } from "../../main/tls/x509.ts";
 import { badInput, CliError, EXIT, reasonOf, refusal } from "../../terminal/errors.ts";
 import { readKeyText } from "../../terminal/input/file.ts";
@@ -72,14 +73,18 @@ export class Folder {
       const notAfter = new Date(Math.max(this.notAfter.getTime(), Date.now() + AUTHORITY_DAYS * DAY_MS));
       return { key, cert: await this.add({ stem, subject: { kind: "authority", name }, isRenewed: false, notAfter }, key) };
     }
-    const parsed = this.parse(`${stem}.crt`, "certificate", () => new X509Certificate(cert));
-    if (!parsed.ca || !parsed.checkPrivateKey(key)) {
+    // While a CA is replaced, the file has both. Of one that was renewed with its key, the later counts.
+    const all = this.parse(`${stem}.crt`, "certificate", () =>
+      (cert.match(PEM_CERTIFICATE) ?? [cert]).map((one) => new X509Certificate(one)),
+    );
+    const [parsed] = all.filter((one) => one.ca && one.checkPrivateKey(key)).sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
+    if (parsed === undefined) {
       throw badInput(`${certPath} is not the CA certificate of ${keyPath}`, `putting the right files back, or ${anew}`);
     }
     if (Date.parse(parsed.validTo) < Date.now()) {
       throw badInput(`the CA in ${certPath} expired on ${parsed.validTo}`, anew);
     }
-    return { key, cert };
+    return { key, cert: parsed.toString() };
   }
 
   /** Issues the certificate at `stem`. An earlier one is renewed: its key and its hosts stay. */

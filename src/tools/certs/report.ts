@@ -21,8 +21,8 @@ const PAXOS_PORT = 9000;
 
 type Server = { readonly stem: string; readonly host: string };
 
-/** `isFirst`: the folder had no CA, so the servers are those of a new cluster. */
-export function report(folder: Folder, isFirst: boolean): string {
+/** `isFirst`: the folder had no CA, so the servers are those of a new cluster, unless they are in the `earlier` folder. */
+export function report(folder: Folder, isFirst: boolean, earlier?: Folder): string {
   const file = (name: string): string => shellWord(folder.pathOf(name));
   const rows = folder.issued.map((one) => [`${one.stem}.{crt,key}`, one.notAfter.toISOString().slice(0, 10), purposeOf(one)]);
   const password = isFirst ? [[PASSWORD_FILE, "", "the password of the user root"]] : [];
@@ -36,8 +36,13 @@ export function report(folder: Folder, isFirst: boolean): string {
   const unnamed = hasSecret ? ` --endpoints HOST:${CLIENT_PORT}` : "";
   const endpoints =
     servers.length === 0 ? unnamed : ` --endpoints ${shellWord(servers.map(({ host }) => joinAddress(host, CLIENT_PORT)).join())}`;
+  const files = `Wrote to ${folder.pathOf("")}:\n${renderTable(["FILES", "EXPIRES", "FOR"], [...rows, ...password, ...secret]).trimEnd()}`;
+  if (earlier !== undefined) {
+    const kept = `${earlier.pathOf("")} knows these servers, so the new CAs are for its cluster, which keeps its secret and root password.`;
+    return harmless(`${files}\n\n${kept}\nGo on with "Replace the CAs" in docs/operate/security.md.\n`);
+  }
   const parts = [
-    `Wrote to ${folder.pathOf("")}:\n${renderTable(["FILES", "EXPIRES", "FOR"], [...rows, ...password, ...secret]).trimEnd()}`,
+    files,
     ...(isFirst
       ? startOf(servers, file, secretFlag)
       : servers.map((one) => `Add to the command of ${one.host}:\n  ${flagsOf(one, file)}${secretFlag}`)),

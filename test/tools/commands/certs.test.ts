@@ -66,6 +66,21 @@ test("synod certs", async (t) => {
     ok(cert("user-alice").verify(cert("client-ca").publicKey));
   });
 
+  await t.test("new CAs for the same servers keep the secret and the password, and those of another cluster do not", async () => {
+    const secretsIn = (folder: string) => ["secret", "root-password"].map((name) => readFileSync(join(cwd, folder, name), "utf8"));
+    match(await certs("--dir", "new", "--server", "db9", "--server", "db1.example.org"), /keeps its secret.*\n.*"Replace the CAs"/);
+    deepEqual(secretsIn("new"), secretsIn("synod-certs"));
+    await certs("--dir", "staging", "--server", "db9");
+    equal(new Set([...secretsIn("staging"), ...secretsIn("synod-certs")]).size, 4);
+  });
+
+  await t.test("of several CAs in a file, the one signs that has the key", async () => {
+    const own = cert("client-ca");
+    writeFileSync(path("client-ca.crt"), `${readFileSync(join(cwd, "new", "client-ca.crt"))}${own}`);
+    await certs("--user", "alice");
+    ok(cert("user-alice").checkIssued(own) && cert("user-alice").verify(own.publicKey));
+  });
+
   await t.test("a refusal says why, and changes no file", async () => {
     copyFileSync(path("user-alice.key"), path("ca.key"));
     copyFileSync(path("user-alice.crt"), path("user-bob.crt"));
