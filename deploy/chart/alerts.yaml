@@ -103,6 +103,14 @@ groups:
         annotations:
           summary: "The {{ $labels.setting }} of {{ $labels.instance }} expires within 14 days, or has expired."
           description: Renew the file. The server reads it again by itself.
+      - alert: SynodCallerCertificateExpires
+        # A caller moves between servers, and is at none while it connects anew.
+        expr: min by (job, namespace) (min_over_time(synod_caller_certificate_expiry_timestamp_seconds[5m])) - time() < 14 * 86400
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate of a client of {{ $labels.job }} expires within 14 days, or has expired."
+          description: "`synod top --by caller` says whose it is. Renew it, and let its program connect anew."
       - alert: SynodFrequentElections
         # A rolling restart may move the coordinator once for each server.
         expr: increase(synod_coordinator_changes_total[15m]) > synod_voters + 1

@@ -14,6 +14,7 @@ import { Election } from "./gen/etcd/election_pb.ts";
 import { Health } from "./gen/etcd/health_pb.ts";
 import { Lock } from "./gen/etcd/lock_pb.ts";
 import { KeyValueStore, MultiPaxos } from "./gen/keyvaluestore_pb.ts";
+import type { Uses } from "./operator/certificates.ts";
 import { type Admission, type BarOptions, barAt } from "./rpc/access.ts";
 import type { Users } from "./rpc/auth/users.ts";
 import { ClientLog } from "./rpc/client-log.ts";
@@ -65,6 +66,7 @@ export type ServicesOptions = {
   /** Hands calls of synod.Trial to `synod up`; null where it did not start this server. */
   readonly trial: TrialCall | null;
   readonly proofs?: Proofs;
+  readonly callerCertificates?: () => Uses;
   readonly endConsoleToken?: LogoutOptions["endConsoleToken"];
   /** See `WatchOptions`. */
   readonly fragmentBytesMax?: number | undefined;
@@ -146,6 +148,7 @@ export function clientRpcs({
   call,
   trial,
   proofs,
+  callerCertificates,
   endConsoleToken,
   fragmentBytesMax,
   noteEveryMs,
@@ -165,7 +168,7 @@ export function clientRpcs({
     ...memberService({ server, call, waitMsMax: config.requestTimeoutMs }),
     ...backupService(server, backups, config.requestTimeoutMs),
     ...recordingService(server),
-    ...clientsService(server),
+    ...clientsService(server, callerCertificates),
     ...keyspaceService({ server, times: noteTimes(server, noteEveryMs) }),
     ...quotaService({ server, config }),
     ...trialService(trial),

@@ -267,6 +267,7 @@ function portsOf(parts: Parts, server: Server, { network, proof }: Peers, users:
     call: peerCaller(network, credentials),
     trial: supervisor?.call ?? null,
     endConsoleToken: (token: string): ReturnType<Gateway["endToken"]> => gateway.endToken(token),
+    callerCertificates: () => credentials.callers.list(),
     proofs: {
       secretFingerprints: () => credentials.secrets.map(({ fingerprint }) => fingerprint),
       access: (isRoot: boolean) => accessSettings(config, isRoot),
@@ -293,6 +294,7 @@ function portsOf(parts: Parts, server: Server, { network, proof }: Peers, users:
     calls: forClients.counts,
     auditLost: users.audit.lost,
     certificates: credentials.dates,
+    callerCertificates: credentials.callers.list().certificates,
     clients: trafficOf(server).callers.total(),
     peers: network.traffic,
   }));

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file clients.proto.
  */
 export const file_clients: GenFile = /*@__PURE__*/
-  fileDesc("Cg1jbGllbnRzLnByb3RvEgVzeW5vZCJIChJMaXN0Q2xpZW50c1JlcXVlc3QSFAoMd2F0Y2hlc19vbmx5GAEgASgIEgwKBHRleHQYAiABKAwSDgoGbGVhc2VzGAMgAygDIi8KEUZpbmRMZWFzZXNSZXF1ZXN0EgwKBHRleHQYASABKAwSDAoEZnJvbRgCIAEoAyJLChJGaW5kTGVhc2VzUmVzcG9uc2USDgoGbGVhc2VzGAEgAygDEgwKBG5leHQYAiABKAMSFwoPaGFzX3VucmVhZF9rZXlzGAMgASgIIpICChNMaXN0Q2xpZW50c1Jlc3BvbnNlEiIKB3dhdGNoZXMYASADKAsyES5zeW5vZC5XYXRjaEVudHJ5EhMKC3dhdGNoX2NvdW50GAIgASgEEiEKBmxlYXNlcxgDIAMoCzIRLnN5bm9kLkxlYXNlRW50cnkSEwoLbGVhc2VfY291bnQYBCABKAQSHwoFbG9ja3MYBSADKAsyEC5zeW5vZC5Mb2NrRW50cnkSEgoKbW9yZV9sb2NrcxgGIAEoCBIlCgtsZWFzZV91c2VycxgHIAMoCzIQLnN5bm9kLkxlYXNlVXNlchIbCg53YXRjaGVzX3VucmVhZBgIIAEoBEgAiAEBQhEKD193YXRjaGVzX3VucmVhZCI6CglMZWFzZVVzZXISDQoFbGVhc2UYASABKAMSDgoGY2xpZW50GAIgASgJEg4KBmFnb19tcxgDIAEoBCJbCgpXYXRjaEVudHJ5EgsKA2tleRgBIAEoDBIRCglyYW5nZV9lbmQYAiABKAwSDgoGY2xpZW50GAMgASgJEg4KBmJlaGluZBgEIAEoBBINCgVzdGF0ZRgFIAEoCSJ6CgpMZWFzZUVudHJ5EgoKAmlkGAEgASgDEhMKC3R0bF9zZWNvbmRzGAIgASgEEhkKDHNlY29uZHNfbGVmdBgDIAEoBEgAiAEBEgwKBGtleXMYBCADKAwSEQoJa2V5X2NvdW50GAUgASgEQg8KDV9zZWNvbmRzX2xlZnQicgoJTG9ja0VudHJ5EgwKBG5hbWUYASABKAwSIAoGY2xhaW1zGAIgAygLMhAuc3lub2QuTG9ja0NsYWltEhMKC2NsYWltX2NvdW50GAMgASgEEiAKBWxlYXNlGAQgASgLMhEuc3lub2QuTGVhc2VFbnRyeSIpCglMb2NrQ2xhaW0SDQoFbGVhc2UYASABKAMSDQoFdmFsdWUYAiABKAwiMAoOVHJhZmZpY1JlcXVlc3QSDQoFZGVwdGgYASABKA0SDwoHa2VlcF9tcxgCIAEoDSKOAQoPVHJhZmZpY1Jlc3BvbnNlEhIKCnN0YXJ0ZWRfbXMYASABKAQSEAoIc2luY2VfdXMYAiABKAQSDgoGbm93X3VzGAMgASgEEh8KBHJvd3MYBCADKAsyES5zeW5vZC5UcmFmZmljUm93EiQKBm90aGVycxgFIAEoCzIULnN5bm9kLlRyYWZmaWNDb3VudHMiggEKClRyYWZmaWNSb3cSCgoCaWQYASABKAQSDAoEbmFtZRgCIAEoDBIPCgdpc191c2VyGAMgASgIEiQKBmNvdW50cxgEIAEoCzIULnN5bm9kLlRyYWZmaWNDb3VudHMSDwoHd2FpdGluZxgFIAEoDRISCgpjb25uZWN0aW9uGAYgASgJInkKDVRyYWZmaWNDb3VudHMSDgoGd3JpdGVzGAEgASgEEg0KBXJlYWRzGAIgASgEEhMKC290aGVyX2NhbGxzGAMgASgEEg8KB3JlZnVzZWQYBCABKAQSEAoIYnl0ZXNfaW4YBSABKAQSEQoJYnl0ZXNfb3V0GAYgASgEMsUBCgdDbGllbnRzEj0KBExpc3QSGS5zeW5vZC5MaXN0Q2xpZW50c1JlcXVlc3QaGi5zeW5vZC5MaXN0Q2xpZW50c1Jlc3BvbnNlEkEKCkZpbmRMZWFzZXMSGC5zeW5vZC5GaW5kTGVhc2VzUmVxdWVzdBoZLnN5bm9kLkZpbmRMZWFzZXNSZXNwb25zZRI4CgdUcmFmZmljEhUuc3lub2QuVHJhZmZpY1JlcXVlc3QaFi5zeW5vZC5UcmFmZmljUmVzcG9uc2ViBnByb3RvMw");
+  fileDesc("Cg1jbGllbnRzLnByb3RvEgVzeW5vZCJIChJMaXN0Q2xpZW50c1JlcXVlc3QSFAoMd2F0Y2hlc19vbmx5GAEgASgIEgwKBHRleHQYAiABKAwSDgoGbGVhc2VzGAMgAygDIi8KEUZpbmRMZWFzZXNSZXF1ZXN0EgwKBHRleHQYASABKAwSDAoEZnJvbRgCIAEoAyJLChJGaW5kTGVhc2VzUmVzcG9uc2USDgoGbGVhc2VzGAEgAygDEgwKBG5leHQYAiABKAMSFwoPaGFzX3VucmVhZF9rZXlzGAMgASgIIpICChNMaXN0Q2xpZW50c1Jlc3BvbnNlEiIKB3dhdGNoZXMYASADKAsyES5zeW5vZC5XYXRjaEVudHJ5EhMKC3dhdGNoX2NvdW50GAIgASgEEiEKBmxlYXNlcxgDIAMoCzIRLnN5bm9kLkxlYXNlRW50cnkSEwoLbGVhc2VfY291bnQYBCABKAQSHwoFbG9ja3MYBSADKAsyEC5zeW5vZC5Mb2NrRW50cnkSEgoKbW9yZV9sb2NrcxgGIAEoCBIlCgtsZWFzZV91c2VycxgHIAMoCzIQLnN5bm9kLkxlYXNlVXNlchIbCg53YXRjaGVzX3VucmVhZBgIIAEoBEgAiAEBQhEKD193YXRjaGVzX3VucmVhZCI6CglMZWFzZVVzZXISDQoFbGVhc2UYASABKAMSDgoGY2xpZW50GAIgASgJEg4KBmFnb19tcxgDIAEoBCJbCgpXYXRjaEVudHJ5EgsKA2tleRgBIAEoDBIRCglyYW5nZV9lbmQYAiABKAwSDgoGY2xpZW50GAMgASgJEg4KBmJlaGluZBgEIAEoBBINCgVzdGF0ZRgFIAEoCSJ6CgpMZWFzZUVudHJ5EgoKAmlkGAEgASgDEhMKC3R0bF9zZWNvbmRzGAIgASgEEhkKDHNlY29uZHNfbGVmdBgDIAEoBEgAiAEBEgwKBGtleXMYBCADKAwSEQoJa2V5X2NvdW50GAUgASgEQg8KDV9zZWNvbmRzX2xlZnQicgoJTG9ja0VudHJ5EgwKBG5hbWUYASABKAwSIAoGY2xhaW1zGAIgAygLMhAuc3lub2QuTG9ja0NsYWltEhMKC2NsYWltX2NvdW50GAMgASgEEiAKBWxlYXNlGAQgASgLMhEuc3lub2QuTGVhc2VFbnRyeSIpCglMb2NrQ2xhaW0SDQoFbGVhc2UYASABKAMSDQoFdmFsdWUYAiABKAwiSwoOVHJhZmZpY1JlcXVlc3QSDQoFZGVwdGgYASABKA0SDwoHa2VlcF9tcxgCIAEoDRIZChF3aXRoX2NlcnRpZmljYXRlcxgDIAEoCCLWAQoPVHJhZmZpY1Jlc3BvbnNlEhIKCnN0YXJ0ZWRfbXMYASABKAQSEAoIc2luY2VfdXMYAiABKAQSDgoGbm93X3VzGAMgASgEEh8KBHJvd3MYBCADKAsyES5zeW5vZC5UcmFmZmljUm93EiQKBm90aGVycxgFIAEoCzIULnN5bm9kLlRyYWZmaWNDb3VudHMSKwoMY2VydGlmaWNhdGVzGAYgAygLMhUuc3lub2QuQ2VydGlmaWNhdGVVc2USGQoRbW9yZV9jZXJ0aWZpY2F0ZXMYByABKAgisgEKDkNlcnRpZmljYXRlVXNlEhMKC2NvbW1vbl9uYW1lGAEgASgJEg4KBmlzc3VlchgCIAEoCRIOCgZzZXJpYWwYAyABKAkSEQoJYXV0aG9yaXR5GAQgASgJEhIKCmV4cGlyZXNfbXMYBSABKAQSDAoEaG9zdBgGIAEoCRIQCghmaXJzdF9tcxgHIAEoBBIPCgdsYXN0X21zGAggASgEEhMKC2Nvbm5lY3Rpb25zGAkgASgNIoIBCgpUcmFmZmljUm93EgoKAmlkGAEgASgEEgwKBG5hbWUYAiABKAwSDwoHaXNfdXNlchgDIAEoCBIkCgZjb3VudHMYBCABKAsyFC5zeW5vZC5UcmFmZmljQ291bnRzEg8KB3dhaXRpbmcYBSABKA0SEgoKY29ubmVjdGlvbhgGIAEoCSJ5Cg1UcmFmZmljQ291bnRzEg4KBndyaXRlcxgBIAEoBBINCgVyZWFkcxgCIAEoBBITCgtvdGhlcl9jYWxscxgDIAEoBBIPCgdyZWZ1c2VkGAQgASgEEhAKCGJ5dGVzX2luGAUgASgEEhEKCWJ5dGVzX291dBgGIAEoBDLFAQoHQ2xpZW50cxI9CgRMaXN0Ehkuc3lub2QuTGlzdENsaWVudHNSZXF1ZXN0Ghouc3lub2QuTGlzdENsaWVudHNSZXNwb25zZRJBCgpGaW5kTGVhc2VzEhguc3lub2QuRmluZExlYXNlc1JlcXVlc3QaGS5zeW5vZC5GaW5kTGVhc2VzUmVzcG9uc2USOAoHVHJhZmZpYxIVLnN5bm9kLlRyYWZmaWNSZXF1ZXN0GhYuc3lub2QuVHJhZmZpY1Jlc3BvbnNlYgZwcm90bzM");
 
 /**
  * @generated from message synod.ListClientsRequest
@@ -369,6 +369,11 @@ export type TrafficRequest = Message<"synod.TrafficRequest"> & {
    * @generated from field: uint32 keep_ms = 2;
    */
   keepMs: number;
+
+  /**
+   * @generated from field: bool with_certificates = 3;
+   */
+  withCertificates: boolean;
 };
 
 /**
@@ -414,6 +419,20 @@ export type TrafficResponse = Message<"synod.TrafficResponse"> & {
    * @generated from field: synod.TrafficCounts others = 5;
    */
   others?: TrafficCounts | undefined;
+
+  /**
+   * On request: the verified certificates of callers that are connected, or have connected within 26 hours. The first to expire lead.
+   *
+   * @generated from field: repeated synod.CertificateUse certificates = 6;
+   */
+  certificates: CertificateUse[];
+
+  /**
+   * There were too many, and some are left out.
+   *
+   * @generated from field: bool more_certificates = 7;
+   */
+  moreCertificates: boolean;
 };
 
 /**
@@ -422,6 +441,73 @@ export type TrafficResponse = Message<"synod.TrafficResponse"> & {
  */
 export const TrafficResponseSchema: GenMessage<TrafficResponse> = /*@__PURE__*/
   messageDesc(file_clients, 10);
+
+/**
+ * One certificate, as shown from one host. Times are by the server's wall clock, in milliseconds since 1970.
+ *
+ * @generated from message synod.CertificateUse
+ */
+export type CertificateUse = Message<"synod.CertificateUse"> & {
+  /**
+   * @generated from field: string common_name = 1;
+   */
+  commonName: string;
+
+  /**
+   * @generated from field: string issuer = 2;
+   */
+  issuer: string;
+
+  /**
+   * @generated from field: string serial = 3;
+   */
+  serial: string;
+
+  /**
+   * The SHA-256 fingerprint of the CA in client_ca that vouches for it.
+   *
+   * @generated from field: string authority = 4;
+   */
+  authority: string;
+
+  /**
+   * The first end of a certificate in its chain.
+   *
+   * @generated from field: uint64 expires_ms = 5;
+   */
+  expiresMs: bigint;
+
+  /**
+   * @generated from field: string host = 6;
+   */
+  host: string;
+
+  /**
+   * Its first and its last handshake.
+   *
+   * @generated from field: uint64 first_ms = 7;
+   */
+  firstMs: bigint;
+
+  /**
+   * @generated from field: uint64 last_ms = 8;
+   */
+  lastMs: bigint;
+
+  /**
+   * Those that are open.
+   *
+   * @generated from field: uint32 connections = 9;
+   */
+  connections: number;
+};
+
+/**
+ * Describes the message synod.CertificateUse.
+ * Use `create(CertificateUseSchema)` to create a new message.
+ */
+export const CertificateUseSchema: GenMessage<CertificateUse> = /*@__PURE__*/
+  messageDesc(file_clients, 11);
 
 /**
  * @generated from message synod.TrafficRow
@@ -471,7 +557,7 @@ export type TrafficRow = Message<"synod.TrafficRow"> & {
  * Use `create(TrafficRowSchema)` to create a new message.
  */
 export const TrafficRowSchema: GenMessage<TrafficRow> = /*@__PURE__*/
-  messageDesc(file_clients, 11);
+  messageDesc(file_clients, 12);
 
 /**
  * Calls count when they arrive, whatever their outcome.
@@ -523,7 +609,7 @@ export type TrafficCounts = Message<"synod.TrafficCounts"> & {
  * Use `create(TrafficCountsSchema)` to create a new message.
  */
 export const TrafficCountsSchema: GenMessage<TrafficCounts> = /*@__PURE__*/
-  messageDesc(file_clients, 12);
+  messageDesc(file_clients, 13);
 
 /**
  * @generated from service synod.Clients

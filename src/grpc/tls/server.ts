@@ -5,7 +5,7 @@
 import { constants, type X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { createServer, type Server, type TLSSocket, type TlsOptions } from "node:tls";
-import { type Caller, type CertificateLabel, callerOf } from "../terms/caller.ts";
+import { type Caller, type CertificateLabel, callerOf, type Proof } from "../terms/caller.ts";
 import { SOCKET_BYTES_HIGH } from "../terms/limits.ts";
 import { anchorsOf } from "./anchors.ts";
 import { commonNameOf, labelOf, namesHost } from "./certificate.ts";
@@ -37,6 +37,16 @@ export type TlsServerOptions = {
   readonly handshakeMsMax: number;
   /** A handshake failed, or a caller without a secret showed no good certificate; `reason` is for people. */
   readonly onRefused?: ((caller: string, reason: string, shown?: Shown) => void) | undefined;
+  /** A caller's certificate has passed. Returns what to call when its connection ends. */
+  readonly onAdmitted?: (admitted: Admitted) => () => void;
+};
+
+/** `expiresMs`: the first end of a certificate in its chain. */
+export type Admitted = {
+  readonly address: string;
+  readonly label: CertificateLabel;
+  readonly expiresMs: number;
+  readonly proof: Extract<Proof, { readonly kind: "certificate" }>;
 };
 
 /** What a refused caller showed: the fingerprint of a secret that is not ours, or a certificate. */
@@ -147,7 +157,7 @@ export class TlsServer {
     if (secret !== undefined && this.hasUsedSecret(socket)) {
       return { proof: { kind: "secret", fingerprint: secret.fingerprint } };
     }
-    const { callerCa, revoked, onRefused } = this.options;
+    const { callerCa, revoked, onRefused, onAdmitted } = this.options;
     if (callerCa === undefined) {
       return { proof: null };
     }
@@ -174,8 +184,12 @@ export class TlsServer {
       ...(this.mayBeUsers(shown) && {
         mayBeUsers: { fingerprint: certificate.fingerprint256, isFor: (host: string) => isForHost(certificate, host) },
       }),
+      ...(revoked !== undefined && { revocationIds: [...shown, ...chain].map(idOf) }),
     } as const;
-    return { proof: revoked === undefined ? proof : { ...proof, revocationIds: [...shown, ...chain].map(idOf) } };
+    if (onAdmitted !== undefined) {
+      socket.once("close", onAdmitted({ address, label: labelOf(certificate), expiresMs: expiryOf(chain), proof }));
+    }
+    return { proof };
   }
 
   private mayBeUsers([certificate, ...shown]: Chain): boolean {
@@ -219,6 +233,12 @@ function passOverChainErrors(socket: TLSSocket): void {
       handle.onerror(error);
     }
   };
+}
+
+/** An issuer that has expired does not count: the chain passed by its renewed twin. */
+function expiryOf([certificate, ...issuers]: Chain): number {
+  const ends = issuers.map(({ validTo }) => Date.parse(validTo)).filter((end) => end >= Date.now());
+  return Math.min(Date.parse(certificate.validTo), ...ends);
 }
 
 /** A key that a connection shares with the TLS on top of it. A Unix socket has no addresses, and Node links the two by `_parent` alone. */

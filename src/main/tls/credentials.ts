@@ -29,6 +29,7 @@ import {
   readSecretFile,
   usualSecretFile,
 } from "../settings/secret-file.ts";
+import { CallerCertificates } from "./caller-certificates.ts";
 import { type Certificates, CLIENT_SETTINGS, type Dates, expiryText, PEER_SETTINGS, readCertificates } from "./certificate-files.ts";
 import { type Following, type FollowOptions, follow } from "./follow.ts";
 
@@ -76,6 +77,8 @@ export type Peers = {
 type PortCertificates = { client: Certificates | null; paxos: Certificates | null };
 
 export class Credentials {
+  /** The certificates that clients have shown. */
+  readonly callers = new CallerCertificates();
   private readonly options: CredentialsOptions;
   private readonly clients: ClientLog;
   private known: readonly Secret[];
@@ -269,6 +272,7 @@ export class Credentials {
       for (const one of port === "client" ? [ports.client, ports.metrics] : [ports.paxos]) {
         one?.end((caller) => isDistrusted(caller, certificates), TRUST_GONE);
       }
+      this.callers.forget((entry) => port === "client" && isDistrusted(entry, certificates));
       const isAnyRevoked = (): boolean => revoked?.addsTo(before.revoked) === true;
       if (port === "paxos" && (isAnyRevoked() || !before.authorities.every((authority) => authorities.includes(authority)))) {
         this.peers.renew();
@@ -299,6 +303,7 @@ export class Credentials {
         callerHosts: config.clientCertificate?.hosts,
         revoked: client?.revoked,
         onRefused: (caller, reason, shown) => this.clients.onRefused(caller, reason, shown?.certificate),
+        onAdmitted: (admitted) => this.callers.note(admitted),
       }),
       paxos: new TlsServer({
         ...common,
@@ -321,7 +326,7 @@ function secretProofOf({ key }: Secret, fingerprint: string): Buffer {
 }
 
 /** Whether the certificate that `caller` once showed would not pass any more. */
-function isDistrusted({ proof }: Caller, { authorities, revoked }: Certificates): boolean {
+function isDistrusted({ proof }: Pick<Caller, "proof">, { authorities, revoked }: Certificates): boolean {
   return (
     proof?.kind === "certificate" &&
     (!authorities.includes(proof.authority) || proof.revocationIds?.some((id) => revoked?.has(id)) === true)

@@ -28,6 +28,11 @@ Columns, added up over all servers:
   WAITING        calls that have no answer yet
   CONNECTION     the caller's busiest recent connection
 
+By caller, a second table has the certificates that are connected, or have connected within 26 hours to a server that still runs.
+One leaves when its host changes to another of the same name.
+  EXPIRES        the first end of a certificate in its chain, in UTC
+  CA             the start of the SHA-256 fingerprint of its CA in client_ca
+
 Rates by prefix are estimates beyond 1,000 requests in a sample. A range or a transaction counts under one of its keys.
 In JSON, null is an unknown rate, and "missing" names the servers that were not counted.`,
   run: async (job) => (await import("./top.ts")).runTop(job),

@@ -2,6 +2,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { Admin } from "../../api/gen/admin_pb.ts";
 import { Clients } from "../../api/gen/clients_pb.ts";
+import type { Uses } from "../../api/operator/certificates.ts";
 import { gatherStatus, type ServerRow } from "../../api/operator/gather.ts";
 import { GAP, type RateTable, type Reading, readingOf } from "../../api/operator/traffic.ts";
 import { isHandshakeRefused } from "../../client/calls/call-error.ts";
@@ -21,7 +22,7 @@ const PATIENCE_MS = 1000;
 /** How often to look for new members. */
 const GATHER_EVERY_MS = 10_000;
 
-type Request = { readonly depth: number; readonly keepMs: number };
+type Request = { readonly depth: number; readonly keepMs: number; readonly withCertificates: boolean };
 /** `isNew`: no sample has had the reading yet. `failure`: why the last call failed, if it did. */
 type Asked = { reading: Reading; isNew: boolean; pending: Promise<void> | undefined; failure?: unknown };
 
@@ -65,20 +66,21 @@ export class Counters implements Source {
       throw asked[0]?.failure;
     }
     // By the run of the server, which may have been asked under two names.
-    const tables = new Map<string, RateTable>();
+    const counted = new Map<string, { readonly table: RateTable; readonly uses: Uses }>();
     const missing = servers.flatMap(({ endpoint, paxosAddress }, index) => {
       const one = asked[index];
       const { answer, table, gap = GAP.silent }: Reading = one?.isNew === true ? one.reading : {};
       if (one !== undefined) {
         one.isNew = false;
       }
-      if (table === undefined) {
+      if (table === undefined || answer === undefined) {
         return [{ server: endpoint || paxosAddress, reason: gap }];
       }
-      tables.set(`${answer?.startedMs} ${answer?.sinceUs}`, table);
+      counted.set(`${answer.startedMs} ${answer.sinceUs}`, { table, uses: answer });
       return [];
     });
-    return { tables: [...tables.values()], missing };
+    const all = [...counted.values()];
+    return { tables: all.map(({ table }) => table), missing, uses: all.map(({ uses }) => uses) };
   }
 
   private ask(endpoint: string): Asked {

@@ -1,3 +1,4 @@
+import type { Uses } from "../../api/operator/certificates.ts";
 import type { RateTable } from "../../api/operator/traffic.ts";
 
 /** The load since the sample before. */
@@ -6,6 +7,8 @@ export type Sample = {
   readonly tables: readonly RateTable[];
   /** What the tables lack. `reason` completes a sentence that begins with `server`. */
   readonly missing: ReadonlyArray<{ readonly server: string; readonly reason: string }>;
+  /** By caller: the certificates at each server that was counted. */
+  readonly uses?: readonly Uses[];
 };
 
 /** Where `synod top` gets its samples. */

@@ -68,7 +68,7 @@ async function openSource(caller: Caller, { by, depth, intervalMs }: Options, si
     await watched.begin();
     return watched;
   };
-  const request = { depth, keepMs: Math.ceil(2 * intervalMs) };
+  const request = { depth, keepMs: Math.ceil(2 * intervalMs), withCertificates: by === "caller" };
   const counters = new Counters(caller, request);
   // Both at once: a server under load takes long for each answer. If the first counts fail, the probe says why.
   const first = counters.begin();

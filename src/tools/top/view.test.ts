@@ -48,6 +48,16 @@ test("servers add up, a user is no address, and the rows beyond the bound are ot
   );
 });
 
+test("certificates fit the screen below the callers, and their names stay text", async () => {
+  const use = { commonName: "a\x1b[2J", issuer: `CN=\x07${"x".repeat(99)}`, serial: "1", authority: "AB:CD:EF:01:23", connections: 1 };
+  const certificates = Array.from({ length: 9 }, (_, at) => ({ ...use, host: `h${at}`, expiresMs: 0n, firstMs: 0n, lastMs: 0n }));
+  const sample = { tables: [tableOf(rowOf("web", { reads: 1 }))], missing: [], uses: [{ certificates, moreCertificates: true }] };
+  const lines = await sampleLines(sample, CALLERS, TIME, { columns: 80, rows: 15 });
+  ok(lines.length <= 15 && lines.every((line) => line.length <= 80));
+  match(lines.join("\n"), /too many.*\nweb .*\na\\x1b\[2J +1970-01-01 +AB:CD:EF:01 +h0 +now +CN=\\ax+…\n.*\n4 more expire later/s);
+  equal(JSON.parse(sampleJson(sample, CALLERS, TIME)).certificates.length, 9);
+});
+
 test("the table names the server that it lacks", async () => {
   const table = tableOf(rowOf("web", { reads: 340, refused: 0.2 }), rowOf("importer", { writes: 21_480, bytesIn: 2048, waiting: 4096 }));
   deepEqual(await sampleLines({ tables: [table], missing: [{ server: "db2:8000", reason: GAP.silent }] }, CALLERS, TIME, WIDE), [

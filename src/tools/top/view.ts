@@ -4,6 +4,7 @@ import { isQuiet, type Order, type RateRow, type Rates, ROWS_MAX, rateText, sumO
 import { formatBytes } from "../../base/quantities.ts";
 import { renderTextTable } from "../../terminal/output/table.ts";
 import { printable, textOf } from "../../terminal/output/text.ts";
+import { certificateLines, certificateNotes, certificatesJson } from "./certificates.ts";
 import type { Sample, Source } from "./source.ts";
 
 export type View = Pick<Source, "kind" | "notes"> & { readonly by: "prefix" | "caller"; readonly order: Order };
@@ -42,7 +43,8 @@ export function prefixText(name: Uint8Array): string {
 }
 
 /** One line. `null` stands for what is not known. */
-export function sampleJson({ tables, missing }: Sample, { by, kind, order, notes }: View, time: Date): string {
+export function sampleJson(sample: Sample, { by, kind, order, notes }: View, time: Date): string {
+  const { tables, missing } = sample;
   const round = (rate: number): number => Number(rate.toFixed(3));
   const counted = (rate: number): number | null => (kind === "watch" ? null : round(rate));
   const ratesOf = ({ writes, reads, otherCalls, refused, bytesIn, bytesOut }: Rates) => ({
@@ -64,21 +66,25 @@ export function sampleJson({ tables, missing }: Sample, { by, kind, order, notes
     source: kind,
     rows: rows.map(rowOf),
     others: tables.length === 0 ? null : ratesOf(others),
+    ...(by === "caller" && { certificates: certificatesJson(sample) }),
     missing,
-    notes,
+    notes: [...notes, ...certificateNotes(sample)],
   });
 }
 
 /** At most `size.rows` lines of at most `size.columns`. What is missing comes first, so that it is never cut off. */
-export async function sampleLines({ tables, missing }: Sample, view: View, time: Date, size: Size): Promise<readonly string[]> {
+export async function sampleLines(sample: Sample, view: View, time: Date, size: Size): Promise<readonly string[]> {
+  const { tables, missing } = sample;
   const servers = view.kind === "watch" ? "by a watch" : `at ${tables.length} of ${tables.length + missing.length} servers`;
   const head = [
     `${time.toTimeString().split(" ")[0]}  per second, ${servers}`,
     ...missing.map(({ server, reason }) => `Incomplete: ${printable(`${server} ${reason}`)}.`),
     ...view.notes,
+    ...certificateNotes(sample),
   ].flatMap((line) => wrapped(line, size.columns));
-  const body = tables.length === 0 ? [] : await tableLines({ tables, missing }, view, { ...size, rows: size.rows - head.length - 1 });
-  return [...head, "", ...body].slice(0, size.rows).map((line) => line.trimEnd());
+  const foot = (await certificateLines(sample, Math.floor(size.rows / 3))).map((line) => clipped(line, size.columns));
+  const body = tables.length === 0 ? [] : await tableLines(sample, view, { ...size, rows: size.rows - head.length - foot.length - 1 });
+  return [...head, "", ...body, ...foot].slice(0, size.rows).map((line) => line.trimEnd());
 }
 
 async function tableLines({ tables }: Sample, { by, kind, order }: View, size: Size): Promise<readonly string[]> {

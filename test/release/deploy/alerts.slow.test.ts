@@ -46,6 +46,7 @@ test("a rolling restart raises no alert", { skip }, async () => {
     synod_data_bytes: "70x24",
     synod_quota_bytes: "100x24",
     synod_certificate_expiry_timestamp_seconds: `${15 * DAY_SECONDS}x24`,
+    synod_caller_certificate_expiry_timestamp_seconds: `Inf Inf ${15 * DAY_SECONDS}x22`,
   };
   const minutes = Array.from({ length: 20 }, (_, minute) => `${minute}m`);
   await judge(series, { alert_rule_test: rules.flatMap(({ alert }) => minutes.map((eval_time) => ({ alertname: alert, eval_time }))) });
@@ -129,6 +130,15 @@ function judgeAlert(alert: string, series: Record<string, string>, { quiet, firi
   return judge(series, { promql_expr_test }, `${stepMinutes}m`);
 }
 
+test("a caller's certificate is one alert while it moves between servers, and until it is renewed", { skip }, async () => {
+  const [soon, late] = [13 * DAY_SECONDS, 365 * DAY_SECONDS];
+  const series = {
+    'synod_caller_certificate_expiry_timestamp_seconds{instance="a"}': `${soon}x14 ${late}x25`,
+    'synod_caller_certificate_expiry_timestamp_seconds{instance="b"}': `${late}x16 ${soon}x9 ${late}x13`,
+  };
+  await judgeAlert("SynodCallerCertificateExpires", series, { quiet: [9, 33], firing: [11, 15, 16, 17, 26] }, 1);
+});
+
 test("each timeline but an archive's first is reported for an hour, and no restart is", { skip }, async () => {
   const check = (series: Record<string, string>, steps: Steps) => judgeAlert("SynodArchiveNewTimeline", series, steps, 10);
   const pod = (name: string, timeline: string, begun: string) => ({
@@ -203,6 +213,7 @@ test("every condition holds for a server that has every trouble", { skip }, asyn
     synod_retention_cuts_total: "0 1x20",
     synod_audit_lost_total: "0 1x20",
     synod_certificate_expiry_timestamp_seconds: `${13 * DAY_SECONDS}x20`,
+    synod_caller_certificate_expiry_timestamp_seconds: `${13 * DAY_SECONDS}x20`,
     synod_coordinator_changes_total: "0+1x20",
     'synod_log_commit_duration_seconds_bucket{le="0.2"}': "0+90x20",
     'synod_log_commit_duration_seconds_bucket{le="+Inf"}': "0+100x20",

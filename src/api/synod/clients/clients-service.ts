@@ -6,6 +6,7 @@
 import { concatBytes } from "../../../base/bytes.ts";
 import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
 import { Clients } from "../../gen/clients_pb.ts";
+import type { Uses } from "../../operator/certificates.ts";
 import type { RawHandler } from "../../rpc/calls.ts";
 import { leaseUsers } from "../../rpc/lease-users.ts";
 import { decodeOr, encode } from "../../rpc/messages.ts";
@@ -19,7 +20,7 @@ import { type LeaseBackend, LeaseList } from "./lease-list.ts";
 import { trafficCall } from "./traffic-call.ts";
 import { type WatchBackend, watchList } from "./watch-list.ts";
 
-export function clientsService(server: LeaseBackend & WatchBackend & Clocked): readonly Rpc[] {
+export function clientsService(server: LeaseBackend & WatchBackend & Clocked, certificates?: () => Uses): readonly Rpc[] {
   const { list } = Clients.method;
   const handler: RawHandler = (message, { responder, stream, who }) => {
     const request = decodeOr(list.input, message, undefined);
@@ -47,5 +48,5 @@ export function clientsService(server: LeaseBackend & WatchBackend & Clocked): r
       return isDone;
     });
   };
-  return [raw(list, { access: "inspector", needs: "data" }, handler), findCall(server), trafficCall(server)];
+  return [raw(list, { access: "inspector", needs: "data" }, handler), findCall(server), trafficCall(server, certificates)];
 }

@@ -1,6 +1,7 @@
 /** The inputs of the metrics: the server's status and counts, and those of its two ports. Types only. */
 
 import type { StatusResponse } from "../../../api/gen/admin_pb.ts";
+import type { Use } from "../../../api/operator/certificates.ts";
 import type { ServerCounts, ServerStatus } from "../../../core/server/status.ts";
 import type { CallCounts } from "../../../grpc/terms/call-counts.ts";
 
@@ -23,6 +24,7 @@ export type Facts = {
   readonly auditLost: number;
   /** The certificates in use: the setting of each file, and its last date. */
   readonly certificates: ReadonlyArray<{ readonly setting: string; readonly validTo: string }>;
+  readonly callerCertificates: readonly Use[];
   /** Bytes of unary requests, and of all answers. */
   readonly clients: { readonly bytesIn: number; readonly bytesOut: number };
   /** By Paxos address. */

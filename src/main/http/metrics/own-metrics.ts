@@ -1,5 +1,6 @@
 /** Synod's own metrics. Each name says its unit, and the help what it means for people who are paged by it. */
 
+import { stillUsed } from "../../../api/operator/certificates.ts";
 import { MILLIS_A_SECOND } from "../../../base/time.ts";
 import type { Facts } from "./facts.ts";
 import { counter, type Family, gauge, histogram } from "./family.ts";
@@ -9,7 +10,7 @@ export function ownMetrics(facts: Facts): readonly Family[] {
   return [...verdictMetrics(facts.probed), ...requests(facts), ...agreement(facts), ...store(facts), ...peers(facts)];
 }
 
-function requests({ counts, auditLost, certificates }: Facts): readonly Family[] {
+function requests({ counts, auditLost, certificates, callerCertificates }: Facts): readonly Family[] {
   const { writes, reads, failedWrites, waiting, waitingMs, watches, leases } = counts;
   return [
     histogram("synod_write_duration_seconds", "Time of writes from their arrival at this server to the answer.", writes),
@@ -30,6 +31,11 @@ function requests({ counts, auditLost, certificates }: Facts): readonly Family[]
       "synod_certificate_expiry_timestamp_seconds",
       "When the certificate in a setting's file expires, in Unix time. Of several CAs, the last one.",
       certificates.map(({ setting, validTo }) => ({ labels: { setting }, value: Date.parse(validTo) / MILLIS_A_SECOND })),
+    ),
+    gauge(
+      "synod_caller_certificate_expiry_timestamp_seconds",
+      "When the first certificate that callers use here expires, in Unix time, or +Inf. `synod top --by caller` names it.",
+      Number(stillUsed(callerCertificates)[0]?.expiresMs ?? Number.POSITIVE_INFINITY) / MILLIS_A_SECOND,
     ),
   ];
 }
