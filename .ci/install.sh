@@ -21,6 +21,7 @@ install_from_debian() {
   command -v promtool || missing+=(prometheus)
   command -v systemd-analyze || missing+=(systemd)
   [ -z "$full" ] || { command -v systemd-nspawn && command -v prometheus-node-exporter; } || missing+=(systemd-container prometheus-node-exporter)
+  [ -z "$full" ] || { command -v logrotate && command -v jq; } || missing+=(logrotate jq)
   [ -z "$full" ] || { command -v gh && command -v buildah && command -v skopeo && command -v docker-registry; } || missing+=(gh buildah skopeo docker-registry)
   command -v age-keygen || missing+=(age)
   command -v chromium || missing+=(chromium)

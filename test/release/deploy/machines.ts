@@ -24,6 +24,7 @@ export const DOWNLOADS = `${SCRATCH}/downloads`;
 /** The machines have no logins and no mirror. They have this machine's packages, whose services `apt-get` would start. */
 export const STAND_INS = `
   scp() { local to=\${!#}; to=\${to#root@}; cp "\${@:1:$#-1}" "/mnt/\${to/:/}"; }
+  ssh() { chroot "/mnt/\${1#root@}" sh -c "$2"; }
   apt-get() { shift; dpkg --status "$@" >/dev/null; [[ $1 = lib* ]] || systemctl start "$@"; }
 `;
 

@@ -1,7 +1,7 @@
 // Only in a full run.
 /**
  * The page on production, and the restore of the page on backups, from their text: as root on four machines with systemd, Prometheus and
- * the archive, but no Node.js. Only `scp` and `apt-get` have stand-ins.
+ * the archive, but no Node.js. Only `scp`, `ssh` and `apt-get` have stand-ins.
  */
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -49,6 +49,27 @@ async function startCluster({ servers, operator, archive }: Site): Promise<void>
   match(await operator.run(manual.block("user")), /^OK$/m);
   match(await operator.refused(`synod put other 1 ${AS_SHOP}`), /permission denied/);
   match(await operator.refused("synod get shop/open --endpoints 10.0.0.1:8000 --cacert synod-certs/ca.crt"), /certificate/);
+}
+
+/** The writes go to each server in turn, and the logs are rotated between them. */
+async function askWhoChanged({ servers, operator }: Site): Promise<void> {
+  const asRoot = AS_SHOP.replaceAll("shop", "root");
+  const ofRoot = ["del shop --prefix", "del r --from-key", "put other 1"].map((write) => `${write} ${asRoot}`);
+  const writes = [`put shop/opening 9 ${AS_SHOP}`, ...ofRoot, `put shop/open yes ${AS_SHOP}`];
+  for (const [at, write] of writes.entries()) {
+    await servers[at % 3]?.run("logrotate --force /etc/logrotate.d/synod");
+    await operator.run(`synod ${write} --cacert synod-certs/ca.crt --endpoints https://${servers[at % 3]?.address}:8000`);
+  }
+  await until("the lines of shop/open", async () => {
+    const lines = (await operator.run(STAND_INS + manual.block("audit"))).trim().split("\n");
+    deepEqual(
+      lines.map((line) => JSON.parse(line)).map(({ user, op, key }) => `${user} ${op} ${key}`),
+      ["shop put shop/open", "root delete shop", "root delete r", "shop put shop/open"],
+    );
+    return true;
+  });
+  doesNotMatch(await operator.run("cat /mnt/*/var/log/synod/audit.log* | grep '\"ok\"'"), /"other"/);
+  match(await operator.run("ls /mnt/*/var/log/synod"), /audit\.log\.1/);
 }
 
 async function backUpAndWatch({ operator }: Site): Promise<void> {
@@ -120,7 +141,8 @@ async function failToStart({ servers: [server] }: Site): Promise<void> {
   }
 }
 
-const skip = missing("systemd-nspawn") || missing("promtool") || missing("prometheus-node-exporter");
+const skip =
+  missing("systemd-nspawn") || missing("promtool") || missing("prometheus-node-exporter") || missing("logrotate") || missing("jq");
 
 await networkTest(import.meta.url, "from certificates to a restored cluster, under systemd", { timeout: DRILL_MS, skip }, async () => {
   await using machines = new Machines(4);
@@ -128,7 +150,7 @@ await networkTest(import.meta.url, "from certificates to a restored cluster, und
   const servers = await Promise.all([0, 1, 2].map((index) => machines.boot(index)));
   const site = { servers, operator: await machines.boot(3, servers), archive };
   try {
-    for (const step of [startCluster, backUpAndWatch, rehearse, restore, loseDisk, failToStart]) {
+    for (const step of [startCluster, askWhoChanged, backUpAndWatch, rehearse, restore, loseDisk, failToStart]) {
       await step(site);
     }
   } catch (error) {

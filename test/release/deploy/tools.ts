@@ -23,6 +23,8 @@ const SOURCES = {
   containerd: "Debian: containerd",
   "/usr/lib/cni/bridge": "Debian: containernetworking-plugins",
   ip: "Debian: iproute2",
+  jq: "Debian: jq",
+  logrotate: "Debian: logrotate",
   iptables: "Debian: iptables",
   etcd: "scripts/build-etcd.sh",
   etcdctl: "Debian: etcd-client",

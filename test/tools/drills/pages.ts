@@ -40,6 +40,7 @@ export const DRILLED = {
     server: "cat > /etc/synod.conf",
     context: "synod context add",
     user: "synod user add",
+    audit: "jq -c",
     alerts: "prometheus.yml",
     backups: "synod-backup.env",
     drill: "synod restore",
