@@ -106,7 +106,7 @@ function describe(need: Need): string {
 }
 
 /** Without a login, the user is the one that the certificate names. */
-function commonName(source: SecuritySource): string | undefined {
+export function commonName(source: SecuritySource): string | undefined {
   const security = typeof source === "function" ? source.last : source;
   const cert = security?.kind === "certificate" ? security.own?.cert : undefined;
   return cert && commonNameOf(new (process.getBuiltinModule("node:crypto").X509Certificate)(cert));

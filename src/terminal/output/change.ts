@@ -24,7 +24,7 @@ export function changeLine({ key, before, after }: Change): Painted {
 }
 
 /** Prints the result of a --dry-run, which may come in pages. */
-export async function showDryRun(changes: Iterable<Change> | AsyncIterable<Iterable<Change>>): Promise<void> {
+export async function showDryRun(changes: Iterable<Change> | AsyncIterable<Iterable<Change>>, noun = "key"): Promise<void> {
   let count = 0;
   for await (const page of Symbol.asyncIterator in changes ? changes : [changes]) {
     await printEach(page, (change) => {
@@ -32,5 +32,5 @@ export async function showDryRun(changes: Iterable<Change> | AsyncIterable<Itera
       return changeLine(change);
     });
   }
-  note(`Dry run: ${counted(count, "key")} would change.`);
+  note(`Dry run: ${counted(count, noun)} would change.`);
 }

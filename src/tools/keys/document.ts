@@ -62,23 +62,28 @@ export function documentLine(key: string, value: string): string {
   return textOf(piece.take());
 }
 
-/** Puts `prefix` before each key. Undefined if the file is blank. Throws a `CliError` that names the wrong line. */
-export async function readDocument(
-  file: Uint8Array,
-  prefix: string,
-  { jsonValues = false, mustBeWhole = false, isSavedFile = false }: DocumentOptions = {},
-): Promise<Values | undefined> {
+/** The text of a file, or undefined if it is blank. Throws a `CliError`. */
+export function documentText(file: Uint8Array, { mustBeWhole = false, isSavedFile = false }: DocumentOptions): string | undefined {
   const text = decodeText(file, "the input");
   if (text.trim() === "") {
     return undefined;
   }
-  const isInBraces = IN_BRACES.test(text);
   const isFromProgram = !isSavedFile || text.startsWith('"');
-  if (mustBeWhole && isFromProgram && !isInBraces && !text.endsWith("\n")) {
+  if (mustBeWhole && isFromProgram && !IN_BRACES.test(text) && !text.endsWith("\n")) {
     throw badInput("the last line has no line end, so the input may have been cut off", "a line end after it, if nothing is missing");
   }
+  return text;
+}
+
+/** Puts `prefix` before each key. Undefined if the file is blank. Throws a `CliError` that names the wrong line. */
+export async function readDocument(file: Uint8Array, prefix: string, options: DocumentOptions = {}): Promise<Values | undefined> {
+  const { jsonValues = false } = options;
+  const text = documentText(file, options);
+  if (text === undefined) {
+    return undefined;
+  }
   const exported = exportedEntries(text, jsonValues);
-  if (typeof exported === "number" && jsonValues && isInBraces) {
+  if (typeof exported === "number" && jsonValues && IN_BRACES.test(text)) {
     // As YAML it might pass, with NaN or a mistyped `true` as text.
     throw wrongLine(exported, "the entry that begins here is not valid JSON, as a file in braces must be", JSON_VALUES_HINT);
   }
@@ -174,7 +179,7 @@ async function yamlEntries(text: string, firstOtherLine: number, jsonValues: boo
 }
 
 /** `text` as `textOf` would give it after it was stored, so that equal bytes compare as equal. */
-function storedText(text: string, { place, lineOf }: Entry): string {
+export function storedText(text: string, { place, lineOf }: Pick<Entry, "place" | "lineOf">): string {
   if (text.isWellFormed()) {
     return text;
   }

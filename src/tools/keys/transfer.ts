@@ -10,7 +10,7 @@ import { blindTxn } from "../../connect/wire.ts";
 import { batchesOf } from "../../revert/batches.ts";
 import { shellWord } from "../../terminal/as-typed.ts";
 import { badArgument, badInput, EXIT, refusal } from "../../terminal/errors.ts";
-import { isSet, numberFlag, oneOf, textFlag } from "../../terminal/flags.ts";
+import { type Flags, isSet, numberFlag, oneOf, textFlag } from "../../terminal/flags.ts";
 import { readData } from "../../terminal/input/file.ts";
 import { type Change, changeLine, DRY_RUN_FLAG, showDryRun } from "../../terminal/output/change.ts";
 import { note, print, printEach, printWith } from "../../terminal/output/print.ts";
@@ -19,7 +19,7 @@ import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
 import { readStdin } from "../../terminal/stdin.ts";
 import type { Command } from "../frame/command.ts";
 import { REV_FLAG } from "./browse.ts";
-import { requestFor, type Values } from "./changes.ts";
+import { requestFor } from "./changes.ts";
 import { addDocumentLine, addJsonLine, type DocumentOptions, readDocument } from "./document.ts";
 import { type Plan, planImport } from "./import-plan.ts";
 import { isJson, repeatedField } from "./json-text.ts";
@@ -101,6 +101,12 @@ function checkJson(pairs: readonly KeyValue[]): void {
   }
 }
 
+/** The flags with which an import only compares. */
+export const COMPARING_FLAGS = {
+  ...DRY_RUN_FLAG,
+  "--exit-code": `with --dry-run: exit with ${EXIT.differs} if the store differs from the file`,
+};
+
 /** Writes only the keys that differ, so a second run completes an interrupted one. */
 export const importKeys: Command = {
   name: "import",
@@ -114,8 +120,7 @@ export const importKeys: Command = {
     "--json-values": "store each top-level value as JSON, for a json() view",
     "--prune": "delete the folder's keys that the file lacks, except those with a lease",
     "--with-leased": "also overwrite keys that have a lease; they then never expire",
-    ...DRY_RUN_FLAG,
-    "--exit-code": `with --dry-run: exit with ${EXIT.differs} if the store differs from the file`,
+    ...COMPARING_FLAGS,
   },
   notes: `Without --json-values, values are stored as they are written, lists are refused, and nested maps become folders:
 db: {host: x} is db/host = x. Each transaction changes up to 128 keys or 1 MiB.${NOTES}`,
@@ -126,10 +131,7 @@ db: {host: x} is db/host = x. Each transaction changes up to 128 keys or 1 MiB.$
       const problem = `--prune needs a folder; it would delete among all keys that begin with '${printable(prefix)}'`;
       throw badArgument(problem, "a prefix with a name and a slash at its end, such as app/");
     }
-    if (isSet(flags, "exitCode") && !isSet(flags, "dryRun")) {
-      throw badArgument("--exit-code needs --dry-run", "the same with --dry-run");
-    }
-    const wanted = await readWanted(file, prefix, { jsonValues, mustBeWhole: prunes });
+    const wanted = await readWanted(file, flags, (bytes, options) => readDocument(bytes, prefix, { ...options, jsonValues }));
     const plan = await planImport(caller, wanted, {
       pruned: prunes ? prefix : undefined,
       withLeased: isSet(flags, "withLeased"),
@@ -159,12 +161,20 @@ db: {host: x} is db/host = x. Each transaction changes up to 128 keys or 1 MiB.$
   },
 };
 
-async function readWanted(file: string, prefix: string, options: DocumentOptions): Promise<Values> {
+/** Checks the flags of an import, and reads its file or stdin. `read` gives undefined for a blank one. */
+export async function readWanted<T>(
+  file: string,
+  flags: Flags,
+  read: (bytes: Uint8Array, options: DocumentOptions) => Promise<T | undefined> | T | undefined,
+): Promise<T> {
+  if (isSet(flags, "exitCode") && !isSet(flags, "dryRun")) {
+    throw badArgument("--exit-code needs --dry-run", "the same with --dry-run");
+  }
   const what = "the JSON or YAML";
   const bytes = file === "-" ? await readStdin(what, "document") : readData(file, "document", what);
   const { fstatSync, statSync } = process.getBuiltinModule("node:fs");
   const isSavedFile = (file === "-" ? fstatSync(process.stdin.fd) : statSync(file, { throwIfNoEntry: false }))?.isFile() === true;
-  const wanted = await readDocument(bytes, prefix, { ...options, isSavedFile });
+  const wanted = await read(bytes, { mustBeWhole: isSet(flags, "prune"), isSavedFile });
   if (wanted === undefined) {
     throw badInput("the input is empty, as after an export that failed", "{} for a file without keys");
   }
