@@ -10,6 +10,7 @@ import { fieldLines, goMessage, headerLines } from "../terminal/output/go.ts";
 import { print, type Result, warn } from "../terminal/output/print.ts";
 import { quote, textOf } from "../terminal/output/text.ts";
 import { readPassword } from "../terminal/stdin.ts";
+import { exportAccess, importAccess } from "./access/command.ts";
 import type { Command, Group, StoreCommand, StoreJob } from "./frame/command.ts";
 import { SPAN, spanOf } from "./keys/requests.ts";
 
@@ -20,10 +21,10 @@ const ROLE = { "<role>": "the name of the role" };
 const INTERACTIVE = { "--interactive": "ask for the password twice; with =false, read one line from stdin" };
 const ROOT = "root";
 
-/** Turns authentication on and off. */
+/** Turns authentication on and off, and keeps its rules in a file. */
 export const auth: Group = {
   name: "auth",
-  summary: "turn authentication on or off",
+  summary: "turn authentication on or off; export and import users and roles",
   commands: [
     {
       name: "enable",
@@ -60,6 +61,8 @@ export const auth: Group = {
         });
       },
     },
+    exportAccess,
+    importAccess,
   ],
 };
 

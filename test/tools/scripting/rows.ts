@@ -133,6 +133,11 @@ export const ROWS: Readonly<Record<string, Row>> = {
   "auth enable": { isQuiet: true, isTriedElsewhere: "it would lock the other rows out; it writes no file, and starts no program" },
   "auth disable": {},
   "auth status": {},
+  "auth export": { before: 'synod role grant-permission $N read "$V"', check: printed(String.raw`caf\udce9`) },
+  "auth import": {
+    words: String.raw`<<<"roles: {$N: [{allow: read, key: \"caf\udce9\"}]}"`,
+    check: 'synod role revoke-permission $N "$V"',
+  },
   "user add": { words: "new$N --no-password", check: "synod user get new$N" },
   "user delete": { words: "$N", check: "! synod user get $N" },
   "user get": { words: "$N" },

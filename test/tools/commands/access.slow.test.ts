@@ -1,0 +1,109 @@
+// Only in a full run.
+/** `auth export` and `auth import` on Synod and on a real etcd. */
+import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
+import { connect } from "../../../src/client/index.ts";
+import { runProgram, SYNODCTL } from "../../support/processes.ts";
+import { CHEAP_LOGINS, ROOT_PASSWORD, type Servers, testOnBoth } from "../../support/stores.ts";
+import { PATIENCE_MS } from "../../support/wait.ts";
+
+const FILE = `roles:
+  a:
+    - { allow: read, key: "caf\\udce9" }
+    - { allow: readwrite, prefix: t/a/ }
+  idle: []
+users:
+  "007": []
+  ada: [a]
+  ci: [root]
+  root: [root]
+`;
+
+/** Each gives ada the right to write t/a/k in another way. */
+const WAYS = [
+  "roles: {b: [{allow: write, from: t/a/, to: t/a/m}, {allow: write, from: t/a/m, to: t/a0}]}\nusers: {ada: [b], root: [root]}",
+  "roles: {b: [{allow: read, from: t/a/, to: t/a/m}], c: [{allow: readwrite, from: t/a/, to: t/a/b}, {allow: readwrite, prefix: t/a/}]}\nusers: {ada: [b, c], root: [root]}",
+  "roles: {c: [{allow: read, from: t/a/, to: t/a/b}, {allow: write, prefix: t/a/}]}\nusers: {ada: [c], root: [root]}",
+];
+
+function commandsOn(servers: Servers, login: readonly string[] = ["--user", `root:${ROOT_PASSWORD}`]) {
+  const env = { ETCDCTL_ENDPOINTS: servers.endpoint(0), ETCDCTL_COMMAND_TIMEOUT: "60s" };
+  const run = (line: string, input = "") => runProgram(SYNODCTL, [...login, ...line.split(" ")], { env, input });
+  const output = async (line: string, input?: string): Promise<string> => {
+    const { status, stdout, stderr } = await run(line, input);
+    equal(status, 0, stderr);
+    return stdout;
+  };
+  return { run, output };
+}
+
+testOnBoth("users and roles from a file", CHEAP_LOGINS, async (servers, t) => {
+  const { run, output } = commandsOn(servers);
+  const logIn = (name: string, password: string) => servers.ask<{ token: string }>(0, "auth/authenticate", { name, password });
+
+  await t.test("root is not made without a password", async () => {
+    match((await run("auth import", FILE)).stderr, /no user root.*\ntry: .*user add root/);
+    await output("user add root --interactive=false", `${ROOT_PASSWORD}\n`);
+  });
+
+  await t.test("a dry run shows what the import then does, and a second import changes nothing", async () => {
+    const dry = await run("auth import --dry-run --exit-code", FILE);
+    deepEqual([dry.status, dry.stderr], [8, "Dry run: 8 settings would change.\n"]);
+    match(dry.stdout, /^\+ role a \{ prefix: t\/a\/ \} = readwrite\n(.*\n)*~ user root = \[\] → \[root\]\n$/m);
+    equal(await output("auth import", FILE), dry.stdout);
+    await output("auth enable");
+    equal(await output("auth export"), FILE);
+    match(await output("user get root --detail"), /Role root/);
+    equal(await output("auth import --prune", FILE), "");
+    equal(await output("auth import --prune --dry-run --exit-code", FILE), "");
+  });
+
+  await t.test("a new user has no password that works, until it gets one", async () => {
+    await rejects(logIn("ada", ""), /authentication failed/);
+    await output("user passwd ada --interactive=false", "pw\n");
+    await output("user passwd ci --interactive=false", "pw\n");
+    ok((await logIn("ada", "pw")).token);
+  });
+
+  await t.test("what would lock root or the caller out changes nothing, nor does a file that was cut off", async () => {
+    const withoutCi = FILE.replace("  ci: [root]\n", "");
+    const asCi = [
+      ["--user", "ci:pw"],
+      ["--auth-jwt-token", (await logIn("ci", "pw")).token],
+    ];
+    for (const login of asCi) {
+      match((await commandsOn(servers, login).run("auth import --prune", withoutCi)).stderr, /takes the role root from 'ci'/);
+    }
+    match((await run("auth import", "users: {root: []}")).stderr, /would lock root out/);
+    for (const cut of ["", "{}", FILE.slice(0, FILE.indexOf("  ada")), FILE.slice(0, -1)]) {
+      equal((await run("auth import --prune", cut)).status, 3, cut);
+    }
+    match((await run("auth import --prune", "users: {ada: [a], root: [root]}\n")).stderr, /line 1: 'a' is not among the roles/);
+    equal(await output("auth export"), FILE);
+  });
+
+  await t.test("without --prune only the users and roles of the file change", async () => {
+    equal(await output("auth import", "users: {ci: [idle]}"), "~ user ci = [root] → [idle]\n");
+    equal(await output("auth export"), FILE.replace("ci: [root]", "ci: [idle]"));
+  });
+
+  await t.test("a tenant writes all the time while its right moves, splits and narrows", async () => {
+    const { token } = await logIn("ada", "pw");
+    await using db = connect(servers.endpoints, { login: { user: "ada", password: "pw" }, timeoutMs: PATIENCE_MS });
+    let isDone = false;
+    const write = async (): Promise<void> => {
+      while (!isDone) {
+        await db.put("t/a/k", "v");
+      }
+    };
+    const change = async (): Promise<void> => {
+      for (const way of WAYS) {
+        await output("auth import --prune", `${way}\n`);
+        equal(await output("auth import --prune --dry-run --exit-code", `${way}\n`), "");
+      }
+    };
+    await Promise.all([write(), write(), change().finally(() => (isDone = true))]);
+    await rejects(db.get("t/a/k"), { code: "permission-denied" });
+    await commandsOn(servers, ["--auth-jwt-token", token]).output("put t/a/k with-the-old-token");
+    equal(await output("user list"), "ada\nroot\n");
+  });
+});
