@@ -13,6 +13,7 @@ test("an export is sorted, has root last, and quotes what YAML would take for so
   "007": 1001B
   t/a/: 100MiB
   t/b/: 2GB
+  t/c/: 0B
   "\udce9/": 1536MiB
 roles:
   "1e3": []

@@ -2,6 +2,7 @@
 import { joined, parseBytes } from "../../base/quantities.ts";
 import { FIRST_KEY, prefixSpan, type Span } from "../../client/wire/keys.ts";
 import { PERMISSION_TYPES, type Permission } from "../../connect/wire.ts";
+import { PREFIX_BYTES_MAX } from "../../core/kv/limits.ts";
 import { badInput } from "../../terminal/errors.ts";
 import { readYamlTrees, YamlError, type YamlField, type YamlTree } from "../../terminal/input/yaml.ts";
 import { warn } from "../../terminal/output/print.ts";
@@ -12,7 +13,6 @@ import { EXAMPLE } from "./command.ts";
 
 const SECTIONS = ["quotas", "roles", "users"];
 const FIELDS = ["allow", "prefix", "key", "from", "to"];
-const PREFIX_BYTES_MAX = 512;
 
 /** Users may also have the `otherRoles`, which the file need not define. Throws a `CliError`. */
 export function parseAccess(text: string, otherRoles: Iterable<string> = []): Access {
@@ -80,8 +80,8 @@ function spanOf(fields: ReadonlyMap<string, YamlField>, right: YamlField): Requi
 }
 
 function limitOf(quota: YamlField): number {
-  const bytes = parseBytes(textIn(quota)) ?? 0;
-  check(bytes > 0 && Number.isSafeInteger(bytes), quota, "needs a size, such as 100MiB or 2GB");
+  const bytes = parseBytes(textIn(quota)) ?? Number.NaN;
+  check(Number.isSafeInteger(bytes), quota, "needs a size, such as 100MiB or 2GB");
   check(bytesOf(quota.key).length <= PREFIX_BYTES_MAX, quota, `is longer than ${PREFIX_BYTES_MAX} bytes`);
   return bytes;
 }

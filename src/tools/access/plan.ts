@@ -53,7 +53,7 @@ export function stagesBetween(before: Access, after: Access): ReadonlyArray<read
 }
 
 /** The names that `others` lacks. */
-export function onlyIn(map: ReadonlyMap<string, unknown>, others: ReadonlyMap<string, unknown>): readonly string[] {
+export function onlyIn(map: ReadonlyMap<string, unknown>, others: ReadonlyMap<string, unknown>): string[] {
   return [...map.keys()].filter((name) => !others.has(name));
 }
 

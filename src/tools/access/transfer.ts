@@ -3,12 +3,14 @@ import { counted } from "../../base/quantities.ts";
 import { hasServerCode } from "../../client/calls/call-error.ts";
 import type { Caller } from "../../client/calls/caller.ts";
 import { commonName } from "../../client/calls/denial.ts";
+import { listQuotas, noQuotas, removeQuota, setQuota } from "../../connect/quotas.ts";
 import { Roles, Users } from "../../connect/wire.ts";
+import { PREFIX_QUOTAS_MAX } from "../../core/kv/limits.ts";
 import { badInput, EXIT, refusal } from "../../terminal/errors.ts";
 import { isSet } from "../../terminal/flags.ts";
 import { changeLine, showDryRun } from "../../terminal/output/change.ts";
 import { note, print, printEach } from "../../terminal/output/print.ts";
-import { printable } from "../../terminal/output/text.ts";
+import { bytesOf, printable, textOf } from "../../terminal/output/text.ts";
 import type { StoreJob } from "../frame/command.ts";
 import { documentText } from "../keys/document.ts";
 import { readWanted } from "../keys/transfer.ts";
@@ -34,6 +36,12 @@ export async function runImport({ args: [file = "-"], flags, caller }: StoreJob)
     throw badInput("the input has no entries, so --prune would delete all users, roles and quotas", "synod auth export");
   }
   checkRoot(caller, before, after);
+  if (after.quotas.size > 0 && !before.knowsQuotas) {
+    throw noQuotas();
+  }
+  if (after.quotas.size > PREFIX_QUOTAS_MAX) {
+    throw badInput(`the store would have ${after.quotas.size} quotas; the limit is ${PREFIX_QUOTAS_MAX}`, "quotas on shorter prefixes");
+  }
   const changes = [...settings.keys(), ...onlyIn(old, settings)]
     .map((key) => ({ key, before: old.get(key), after: settings.get(key) }))
     .filter((change) => change.before !== change.after);
@@ -45,9 +53,6 @@ export async function runImport({ args: [file = "-"], flags, caller }: StoreJob)
   await printEach(changes, changeLine);
   const writes = changes.filter((change) => change.after !== undefined).length;
   note(`${counted(writes, "setting")} written, ${changes.length - writes} deleted, ${settings.size - writes} unchanged.`);
-  if (onlyIn(after.users, before.users).length > 0) {
-    note("A new user can log in with a certificate, or after: synod user passwd NAME");
-  }
   return EXIT.ok;
 }
 
@@ -74,7 +79,7 @@ function checkRoot({ login, proofs }: Caller, before: Access, after: Access): vo
   }
 }
 
-async function readAccess(caller: Caller): Promise<Access> {
+async function readAccess(caller: Caller): Promise<Access & { readonly knowsQuotas: boolean }> {
   const users = new Map<string, readonly string[]>();
   const roles = new Map<string, Rights>();
   await forEach((await caller.read(Users.list, {})).users, async (name) => {
@@ -84,10 +89,22 @@ async function readAccess(caller: Caller): Promise<Access> {
     roles.set(name, rightsByRange((await caller.read(Roles.get, { name })).perm));
   });
   roles.delete(ROOT);
-  return { users, roles, quotas: new Map() };
+  const list = await listQuotas(caller);
+  const quotas = new Map(list?.quotas.map(({ prefix, limitBytes }) => [textOf(prefix), limitBytes]));
+  return { users, roles, quotas, knowsQuotas: list !== undefined };
 }
 
+/** Quotas are set first, so a cluster that is not yet upgraded refuses before anything has changed. */
 async function carryOut(caller: Caller, before: Access, after: Access): Promise<void> {
+  const limits = [...after.quotas].filter(([prefix, bytes]) => before.quotas.get(prefix) !== bytes);
+  const unwanted = onlyIn(before.quotas, after.quotas);
+  const inTheWay = unwanted.splice(0, after.quotas.size + unwanted.length - PREFIX_QUOTAS_MAX);
+  await forEach(inTheWay, (prefix) => removeQuota(caller, bytesOf(prefix)));
+  await forEach(limits, ([prefix, bytes]) => setQuota(caller, bytesOf(prefix), bytes));
+  const newUsers = onlyIn(after.users, before.users).length;
+  if (newUsers > 0) {
+    note(`Adding ${counted(newUsers, "user")}. A new user logs in with a certificate, or after: synod user passwd NAME`);
+  }
   try {
     // The role root can be granted before it exists, but `user get --detail` would fail on it.
     if (deposed(after, before).length > 0) {
@@ -96,8 +113,9 @@ async function carryOut(caller: Caller, before: Access, after: Access): Promise<
     for (const steps of stagesBetween(before, after)) {
       await forEach(steps, ([method, request]) => caller.writeOnce(method, request));
     }
+    await forEach(unwanted, (prefix) => removeQuota(caller, bytesOf(prefix)));
   } catch (error) {
-    note("The import may be half done. --dry-run shows what is left, and a second run completes it.");
+    note("The import may be half done. A second run completes it.");
     throw error;
   }
 }

@@ -2,7 +2,7 @@
 /** `auth export` and `auth import` on Synod and on a real etcd. */
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { connect } from "../../../src/client/index.ts";
-import { runProgram, SYNODCTL } from "../../support/processes.ts";
+import { synod } from "../../support/processes.ts";
 import { CHEAP_LOGINS, ROOT_PASSWORD, type Servers, testOnBoth } from "../../support/stores.ts";
 import { PATIENCE_MS } from "../../support/wait.ts";
 
@@ -27,7 +27,7 @@ const WAYS = [
 
 function commandsOn(servers: Servers, login: readonly string[] = ["--user", `root:${ROOT_PASSWORD}`]) {
   const env = { ETCDCTL_ENDPOINTS: servers.endpoint(0), ETCDCTL_COMMAND_TIMEOUT: "60s" };
-  const run = (line: string, input = "") => runProgram(SYNODCTL, [...login, ...line.split(" ")], { env, input });
+  const run = (line: string, input = "") => synod([...login, ...line.split(" ")], { env, input });
   const output = async (line: string, input?: string): Promise<string> => {
     const { status, stdout, stderr } = await run(line, input);
     equal(status, 0, stderr);
@@ -84,6 +84,23 @@ testOnBoth("users and roles from a file", CHEAP_LOGINS, async (servers, t) => {
   await t.test("without --prune only the users and roles of the file change", async () => {
     equal(await output("auth import", "users: {ci: [idle]}"), "~ user ci = [root] → [idle]\n");
     equal(await output("auth export"), FILE.replace("ci: [root]", "ci: [idle]"));
+  });
+
+  await t.test("quotas come and go on Synod, and etcd changes nothing for a file that has any", async () => {
+    const plain = await output("auth export");
+    const quotas = 'quotas:\n  t/a/: 100MiB\n  "\\udce9/": 1000001B\n';
+    const file = quotas + plain.replace("ci: [idle]", "ci: []");
+    if (servers.kind === "etcd") {
+      match((await run("auth import", file)).stderr, /knows no quotas.*\ntry: .*\n.*move to Synod/);
+      equal(await output("auth export"), plain);
+      return;
+    }
+    await output("auth import", file);
+    equal(await output("auth export"), file);
+    equal(JSON.parse(await output("quota list t/ -w json"))[0].limitBytes, 100 * 2 ** 20);
+    equal(await output("auth import", "quotas: {t/a/: 1.5 GiB}"), "~ quota t/a/ = 100MiB → 1536MiB\n");
+    await output("auth import --prune", plain);
+    equal(await output("auth export"), plain);
   });
 
   await t.test("a tenant writes all the time while its right moves, splits and narrows", async () => {
