@@ -57,7 +57,7 @@ export function settingsOf({ users, roles, quotas }: Access): ReadonlyMap<string
 /** Such as `prefix: t/a/`. It differs for different ranges. */
 export function rangeText(range: Permission): string {
   const [key, end] = [range.key, range.rangeEnd].map((bytes) => scalar(textOf(bytes)));
-  const from = textOf(range.key) === "\0" ? 'prefix: ""' : `from: ${key}`;
+  const from = textOf(range.key) === "\0" ? 'prefix: ""' : `from_key: ${key}`;
   return { key: `key: ${key}`, prefix: `prefix: ${key}`, from, range: `from: ${key}, to: ${end}` }[formOf(range)];
 }
 

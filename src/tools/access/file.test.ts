@@ -19,7 +19,7 @@ roles:
   "1e3": []
   "no":
     - { allow: write, from: "10", to: "9" }
-    - { allow: read, from: m }
+    - { allow: read, from_key: m }
     - { allow: read, key: "a, b: #c\n" }
     - { allow: read, prefix: "" }
     - { allow: readwrite, prefix: "caf\udce9\udcff" }
@@ -67,6 +67,7 @@ const MISTAKES: ReadonlyArray<readonly [text: string, message: RegExp]> = [
   [right("allow: rw, prefix: a"), /^line 4: .* expected read, write or readwrite/],
   [right("prefix: a"), /^line 4: .* without a valid 'allow'/],
   [right("allow: read"), /^line 4: .* exactly one of/],
+  [right("allow: read, from: a"), /^line 4: .* from with to/],
   [right("allow: read, prefix: a, to: b"), /^line 4: .* exactly one of/],
   [right("allow: read, prefix: "), /^line 4: 'prefix' needs text/],
   [right("allow: read, from: a, to: null"), /^line 4: 'to' needs text/],

@@ -12,7 +12,9 @@ import { type Access, type Rights, ROOT, rangeText } from "./access.ts";
 import { EXAMPLE } from "./command.ts";
 
 const SECTIONS = ["quotas", "roles", "users"];
-const FIELDS = ["allow", "prefix", "key", "from", "to"];
+/** A range without an end has a field of its own, so that a forgotten `to` opens nothing. */
+const FORMS = ["prefix", "key", "from,to", "from_key"];
+const FIELDS = ["allow", ...FORMS.join().split(",")];
 
 /** Users may also have the `otherRoles`, which the file need not define. Throws a `CliError`. */
 export function parseAccess(text: string, otherRoles: Iterable<string> = []): Access {
@@ -61,7 +63,7 @@ function rightsOf(role: YamlField): Rights {
 
 function spanOf(fields: ReadonlyMap<string, YamlField>, right: YamlField): Required<Span> {
   const form = [...fields.keys()].sort().join();
-  check(["prefix", "key", "from", "from,to"].includes(form), right, "has a right that needs exactly one of prefix, key and from");
+  check(FORMS.includes(form), right, "has a right that needs exactly one of: prefix, key, from with to, from_key");
   const [start = "", end] = form.split(",").map((name) => textIn(fields.get(name) ?? right));
   if (start.endsWith("*") || (form === "key" && start.endsWith("/"))) {
     warn(`line ${right.line}: '${printable(start)}' is no pattern. For all keys below a folder, write prefix: FOLDER/`);

@@ -107,3 +107,20 @@ for (const kind of ["Synod", "etcd"]) {
     ok(keptCount > SEEDS, `only ${keptCount} rights were kept`);
   });
 }
+
+test("a range that etcd has twice is narrowed in both places", () => {
+  const right = (permType: number, end: string): Permission => ({ permType, key: Buffer.from("a"), rangeEnd: Buffer.from(end) });
+  const accessWith = (...rights: Permission[]): Access => ({
+    users: new Map(),
+    roles: new Map([["r", rightsByRange(rights)]]),
+    quotas: new Map(),
+  });
+  const store = new Store(accessWith(right(0, "b"), right(2, "c")), true);
+  store.apply([Roles.grantPermission, { name: "r", perm: right(2, "c") }]);
+  store.apply([Roles.revokePermission, { name: "r", ...right(0, "b") }]);
+  const after = accessWith(right(0, "c"));
+  for (const step of stagesBetween(store.access(), after).flat()) {
+    store.apply(step);
+  }
+  deepEqual(settingsOf(store.access()), settingsOf(after));
+});

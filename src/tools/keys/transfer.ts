@@ -176,7 +176,7 @@ export async function readWanted<T>(
   const isSavedFile = (file === "-" ? fstatSync(process.stdin.fd) : statSync(file, { throwIfNoEntry: false }))?.isFile() === true;
   const wanted = await read(bytes, { mustBeWhole: isSet(flags, "prune"), isSavedFile });
   if (wanted === undefined) {
-    throw badInput("the input is empty, as after an export that failed", "{} for a file without keys");
+    throw badInput("the input is empty, as after an export that failed", "{} for a file without entries");
   }
   return wanted;
 }
