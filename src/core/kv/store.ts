@@ -72,6 +72,7 @@ import type { Growth } from "./operations/growth.ts";
 import { listsTooMuch } from "./operations/listing.ts";
 import { pinRange } from "./operations/pinned.ts";
 import { PinnedTxnRead } from "./operations/pinned-txn.ts";
+import { shownTo } from "./operations/prefix-quota.ts";
 import { Quota } from "./operations/quota.ts";
 import { RangeWork } from "./operations/range.ts";
 import type { Execution, Reply, ReplySink } from "./operations/reply.ts";
@@ -499,7 +500,7 @@ export class Store implements KvStore {
     }
   }
 
-  /** The first outcome, whatever the rights are now: a refusal would say that the write was not applied. Only its pairs need a right. */
+  /** The first outcome, whatever the rights are now: a refusal would say that the write was not applied. Only what it shows needs a right. */
   private repeatedReply({ payload, commandFrom, commandEnd, seq }: BatchCursor, session: Session): Reply {
     const { context } = this;
     const reply = replyFromKept(session.replyOf(seq));
@@ -507,6 +508,9 @@ export class Store implements KvStore {
       return reply;
     }
     readSignature(payload, commandFrom, commandEnd, context);
+    if (reply.kind === "error") {
+      return { ...reply, error: shownTo(context, reply.error) };
+    }
     return mayReadReply(context.auth, context.caller, reply)
       ? reply
       : { kind: "error", revision: reply.revision, error: kvError("reply-dropped") };

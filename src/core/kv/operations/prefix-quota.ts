@@ -32,7 +32,8 @@ export function admitWrites(space: Space, writes: readonly Write[]): KvError | u
   for (const [prefixQuota, own] of space.mvcc.quotas.all.length === 0 ? [] : byTightQuota(space, writes)) {
     const growth = space.quota.growthOf(own);
     if (isBeyond(prefixQuota.limitBytes, prefixQuota.usedBytes, growth)) {
-      return refusalBy(prefixQuota, growth.bytes, space);
+      const { prefix, limitBytes, usedBytes } = prefixQuota;
+      return shownTo(space, { ...kvError("prefix-full", limitBytes, usedBytes + growth.bytes), prefix });
     }
   }
   return space.quota.admitWrites(writes, space.rules);
@@ -55,8 +56,9 @@ function byTightQuota({ mvcc }: Space, writes: readonly Write[]): ReadonlyMap<Pr
   return groups;
 }
 
-/** The prefix and its figures tell of other people's keys, so only a caller who may read them all learns them. */
-function refusalBy({ prefix, limitBytes, usedBytes }: PrefixQuota, addedBytes: number, { auth, caller }: Space): KvError {
-  const mayRead = checkRange(auth, caller, "read", { key: prefix, rangeEnd: prefixEnd(prefix) }) === undefined;
-  return mayRead ? { ...kvError("prefix-full", limitBytes, usedBytes + addedBytes), prefix } : kvError("prefix-full");
+/** A full prefix and its figures tell of other people's keys, so only a caller who may read them all learns them. */
+export function shownTo({ auth, caller }: Space, error: KvError): KvError {
+  const { prefix } = error;
+  const isSecret = prefix !== undefined && checkRange(auth, caller, "read", { key: prefix, rangeEnd: prefixEnd(prefix) }) !== undefined;
+  return isSecret ? kvError(error.kind) : error;
 }
