@@ -28,6 +28,7 @@ import {
 } from "../../src/core/kv/model.ts";
 import type { Command, GrantLease, Signature } from "../../src/core/kv/operations/command.ts";
 import type { Reply } from "../../src/core/kv/operations/reply.ts";
+import { keysUnder, PrefixQuotas, type Quota, withUse } from "./prefix-quotas.ts";
 import { reserveAbove, weighWrites } from "./reserve.ts";
 import { checkIntervals, checkKey, checkPut, checkTxn, holds, Refused, select } from "./rules.ts";
 import { Users } from "./users.ts";
@@ -58,8 +59,7 @@ export class Model {
   readonly sessions = new Map<number, Session>();
   /** The slot that granted each lease. */
   readonly leases = new Map<LeaseId, number>();
-  /** The limit of each prefix that has one, by its name. */
-  readonly prefixQuotas = new Map<string, number>();
+  readonly prefixQuotas = new PrefixQuotas();
   /** Requests that ran, were answered from their session, or were turned away by it; and sessions that expired. */
   readonly counts = { executed: 0, repeated: 0, turnedAway: 0, expired: 0 };
   /** The cluster's level at the slot of the next request. */
@@ -91,6 +91,11 @@ export class Model {
     return this.versions.liveBytes + this.leases.size * LEASE_OVERHEAD_BYTES;
   }
 
+  /** The quotas of prefixes, in their order. */
+  get quotas(): readonly Quota[] {
+    return withUse(this.prefixQuotas.limits, this.pairs);
+  }
+
   get isFull(): boolean {
     return this.countedBytes >= this.quotaBytes * QUOTA_SHARE_HIGH && this.countedBytes + this.refusedBytes > this.quotaBytes;
   }
@@ -115,6 +120,9 @@ export class Model {
   }
 
   request(use: Origin, command: Command): Reply {
+    if (command.kind === "setPrefixQuota" && this.level < 14) {
+      throw new Error(`A prefix's quota is in the log at level ${this.level}.`);
+    }
     if (use.session === 0) {
       return this.execute(command, use);
     }
@@ -136,7 +144,11 @@ export class Model {
     const kept = session.replies.get(use.seq);
     if (kept !== undefined) {
       this.counts.repeated++;
-      const isReadable = pairsOf(kept).every(({ key }) => this.users.may((use.signature ?? UNSIGNED).caller, "read", { key }));
+      const { caller } = use.signature ?? UNSIGNED;
+      if (kept.kind === "error") {
+        return { ...kept, error: this.shownTo(caller, kept.error) };
+      }
+      const isReadable = pairsOf(kept).every(({ key }) => this.users.may(caller, "read", { key }));
       return isReadable ? kept : { kind: "error", revision: kept.revision, error: { kind: "reply-dropped", limit: 0, size: 0 } };
     }
     const reply = this.execute(command, use);
@@ -163,8 +175,14 @@ export class Model {
         throw error;
       }
       this.versions.rollBack(this.revision);
-      return { kind: "error", revision: this.revision, error: error.kvError };
+      return { kind: "error", revision: this.revision, error: this.shownTo(signature.caller, error.kvError) };
     }
+  }
+
+  /** Only a caller who may read all keys of a full prefix learns that prefix and its figures. */
+  private shownTo(caller: number, error: KvError): KvError {
+    const isSecret = error.prefix !== undefined && !this.users.may(caller, "read", keysUnder(error.prefix));
+    return isSecret ? { kind: error.kind, limit: 0, size: 0 } : error;
   }
 
   /** The revision with the writes of the running command. */
@@ -221,11 +239,7 @@ export class Model {
         this.refusedBytes = 0;
         return { kind: "quotaSet", revision };
       case "setPrefixQuota":
-        if (command.limitBytes === undefined) {
-          this.prefixQuotas.delete(nameOf(command.prefix));
-        } else {
-          this.prefixQuotas.set(nameOf(command.prefix), command.limitBytes);
-        }
+        this.prefixQuotas.set(command.prefix, command.limitBytes);
         return { kind: "quotaSet", revision };
       case "setAlarm":
       case "setFence":
@@ -311,6 +325,7 @@ export class Model {
   }
 
   private checkWrites(operations: readonly Operation[], growthOfPuts: number): void {
+    this.prefixQuotas.check(operations, () => this.pairs);
     if (!this.hasReserve) {
       this.checkQuota(growthOfPuts, 0);
       return;

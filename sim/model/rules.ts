@@ -16,9 +16,9 @@ import { hasOpenEnd, inRange, nameOf } from "./versions.ts";
 /** Thrown to refuse a request; the model then takes back what the request did. */
 export class Refused extends Error {
   readonly kvError: KvError;
-  constructor(kind: KvErrorKind, limit = 0, size = 0) {
+  constructor(kind: KvErrorKind, limit = 0, size = 0, prefix?: Uint8Array) {
     super(kind);
-    this.kvError = { kind, limit, size };
+    this.kvError = { kind, limit, size, ...(prefix && { prefix }) };
   }
 }
 

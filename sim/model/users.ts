@@ -99,7 +99,9 @@ export class Users {
     const user = this.all.find(({ id }) => id === caller);
     refuseIf(user !== undefined && user.passwordRevision !== passwordStamp, "invalid-auth-token");
     const isForRoot =
-      command.kind === "compact" || (command.kind === "auth" && !["login", "endTokens", "renewTokens"].includes(command.change.kind));
+      command.kind === "compact" ||
+      command.kind === "setPrefixQuota" ||
+      (command.kind === "auth" && !["login", "endTokens", "renewTokens"].includes(command.change.kind));
     refuseIf(isForRoot && caller === STRANGER, "user-not-found");
     const mayEnd = (lease: LeaseId): boolean => keysOf(lease).every((key) => this.may(caller, "write", { key }));
     const isAllowed = isForRoot ? this.isRoot(caller) : this.allows(caller, command, mayEnd);

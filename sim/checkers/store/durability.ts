@@ -9,6 +9,7 @@ import type { Model } from "../../model/model.ts";
 import { describeOperation } from "../../narrate/words.ts";
 import { Violation } from "../../observer.ts";
 import { labelOf } from "../../workload/texts.ts";
+import { isEqual, show } from "./answers.ts";
 import type { Replay } from "./replay.ts";
 
 /** The final `reads`, which must cover each of `keys` through each of `servers`. */
@@ -41,7 +42,7 @@ export function checkEnd(replay: Replay, final: Final, storeOf: (server: number)
   }
 }
 
-/** Checks that a store at the model's slot has the model's totals and pairs. */
+/** Checks that a store at the model's slot has the model's totals, quotas and pairs. */
 export function compareState(model: Model, server: number, store: KvStore): void {
   const { pairs } = model;
   const { auth } = store;
@@ -65,6 +66,11 @@ export function compareState(model: Model, server: number, store: KvStore): void
       const invariant = name === "revision" ? "25" : "21";
       throw new Violation(invariant, `n${server + 1} has ${name} ${own} after slot ${store.appliedSlot}; the log makes it ${value}`);
     }
+  }
+  const quotas = store.quotas.all.map(({ prefix, limitBytes, usedBytes }) => ({ prefix, limitBytes, usedBytes }));
+  if (!isEqual(quotas, model.quotas)) {
+    const text = `${show(quotas)} after slot ${store.appliedSlot}; the log makes them ${show(model.quotas)}`;
+    throw new Violation("21", `n${server + 1} has the quotas ${text}`);
   }
 
   const result = store.range({ key: FIRST_KEY, rangeEnd: OPEN_END });

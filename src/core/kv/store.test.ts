@@ -15,7 +15,7 @@ import { SEED, SLOW, sized } from "../../base/testing/run-settings.ts";
 import type { KvStore } from "./kv-store.ts";
 import { FIRST_KEY, type LeaseId, OPEN_END } from "./model.ts";
 import { Store } from "./store.ts";
-import { randomCommand, randomRange } from "./testing/generate.ts";
+import { randomCommand, randomPrefixQuota, randomRange } from "./testing/generate.ts";
 import {
   chunksOf,
   DEAF,
@@ -23,6 +23,7 @@ import {
   keysOfLease,
   leasesOf,
   payloadOf,
+  quotasOf,
   Recorder,
   type Request,
   restoreFrom,
@@ -33,7 +34,8 @@ const LIMITS = { sessions: 4, replies: 1000, replyBytes: 1e9 };
 
 /** A request that is new, repeated, late or of an unknown session. */
 function randomRequest(prng: Prng, model: Model, slot: number): Request {
-  const command = randomCommand(prng, model.revision, slot);
+  const isQuota = model.level >= LEVEL_MAX && nextChance(prng, 0.1);
+  const command = isQuota ? randomPrefixQuota(prng) : randomCommand(prng, model.revision, slot);
   const ids = [...model.sessions.keys()];
   if (ids.length === 0 || nextChance(prng, 0.1)) {
     return { session: nextChance(prng, 0.8) ? 0 : nextInt(prng, 1, 50), seq: nextInt(prng, 0, 5), firstUnacked: 0, command };
@@ -94,6 +96,7 @@ function compareReads(prng: Prng, model: Model, store: KvStore): void {
   assert.equal(store.stats().dataBytes, model.dataBytes);
   assert.equal(store.stats().liveBytes, model.liveBytes);
   assert.equal(store.stats().isFull, model.isFull);
+  assert.deepEqual(quotasOf(store), model.quotas);
   assert.equal(store.stats().keys, model.pairs.length);
   assert.deepEqual(keysByLease(store), new Map([...model.leases.keys()].map((id) => [id, model.leaseKeys(id)])));
   const from = nextInt(prng, model.versions.compacted + 1, model.revision + 2);
@@ -144,6 +147,7 @@ function runSeed(seed: number, batches: number): void {
       assert.deepEqual(chunksOf(sliced.openReadView(), nextInt(prng, 1, 10)), chunks);
       restored = restoreFrom(chunks, nextInt(prng, 1, 10), LIMITS);
       assert.deepEqual(chunksOf(restored.openReadView()), chunks);
+      assert.deepEqual(quotasOf(restored), model.quotas);
     }
   }
 }

@@ -9,7 +9,7 @@ import { SLOW } from "../../../base/testing/run-settings.ts";
 import type { KvStore } from "../kv-store.ts";
 import { type Command, checkBatch, decodeCommand, encodeSigned, readSignature, type Signature } from "../operations/command.ts";
 import { Store } from "../store.ts";
-import { randomCommand, randomRange } from "../testing/generate.ts";
+import { randomCommand, randomPrefixQuota, randomRange } from "../testing/generate.ts";
 import { chunksOf, DEAF, Recorder, restoreFrom, unlisted } from "../testing/kit.ts";
 import { outcomeOf, permit, randomChange, signedPayload, storeWith } from "../testing/users.ts";
 import { type Caller, NOBODY, OPERATOR, SERVER } from "./model.ts";
@@ -25,9 +25,9 @@ function randomSignature(prng: Prng, { users }: Model): Signature {
 
 function randomRequest(prng: Prng, model: Model, slot: number) {
   const isChange = nextChance(prng, 0.4);
-  const command: Command = isChange
-    ? { kind: "auth", change: randomChange(prng, model.users.all) }
-    : randomCommand(prng, model.revision, slot);
+  const change = (): Command =>
+    nextChance(prng, 0.1) ? randomPrefixQuota(prng) : { kind: "auth", change: randomChange(prng, model.users.all) };
+  const command = isChange ? change() : randomCommand(prng, model.revision, slot);
   const signature = isChange && nextChance(prng, 0.8) ? { caller: SERVER, passwordStamp: 0 } : randomSignature(prng, model);
   const session = nextChance(prng, 0.3) ? ([...model.sessions.keys()].at(-1) ?? 0) : 0;
   return { slot, session, seq: nextInt(prng, 0, 12), firstUnacked: 0, command, signature };
@@ -49,6 +49,9 @@ test("every reply and every right is the model's", SLOW, () => {
       const reply = model.request(request, request.command);
       deepEqual(recorder.heard.map((heard) => unlisted(heard.reply))[0], reply, `seed ${seed}, slot ${slot}`);
       seen.add(outcomeOf(reply));
+      if (reply.kind === "error" && reply.error.kind === "prefix-full") {
+        seen.add(reply.error.prefix === undefined ? "prefix withheld" : "prefix named");
+      }
       const [{ caller }, range] = [randomSignature(prng, model), randomRange(prng, 1)];
       equal(
         checkRange(store.auth, caller, "read", range) === undefined,
@@ -68,7 +71,7 @@ test("every reply and every right is the model's", SLOW, () => {
   }
   const rare = ["permission-denied", "invalid-auth-token", "reply-dropped", "auth-failed", "permission-not-granted", "user-not-found"];
   deepEqual(
-    rare.filter((kind) => !seen.has(kind)),
+    [...rare, "prefix withheld", "prefix named"].filter((kind) => !seen.has(kind)),
     [],
   );
 });

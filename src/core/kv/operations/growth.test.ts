@@ -7,7 +7,7 @@ import { SEED, sized } from "../../../base/testing/run-settings.ts";
 import type { KvStore } from "../kv-store.ts";
 import { leaseId, type Operation } from "../model.ts";
 import { Store } from "../store.ts";
-import { bytes, chunksOf, restoreFrom, run } from "../testing/kit.ts";
+import { bytes, chunksOf, quotasOf, restoreFrom, run } from "../testing/kit.ts";
 import type { Command } from "./command.ts";
 import { reserveOf } from "./growth.ts";
 
@@ -157,4 +157,28 @@ test("random steps around the quota get the model's answers at both levels", () 
     }
     ok(level === 13 ? inReserve === 0 : inReserve > 20, `${inReserve} steps used the reserve at level ${level}`);
   }
+});
+
+test("random steps around the quotas of nested prefixes get the model's answers", () => {
+  const prng = seedPrng(SEED);
+  const [store, model] = [Store.empty(), new Model(1)];
+  const prefixes = ["/", "k", "k".repeat(33), `${"k".repeat(32)}/`].map(bytes);
+  const refusers = new Set<string>();
+  let inReserve = 0;
+  for (let slot = 1; slot <= sized({ short: 3000, full: 10_000 }); slot++) {
+    const before = quotasOf(store);
+    const prefix = prefixes[nextInt(prng, 0, prefixes.length)] as Uint8Array;
+    const limitBytes = slot % 50 === 1 ? undefined : nextInt(prng, 0, 1500);
+    const command: Command = slot % 10 === 1 ? { kind: "setPrefixQuota", prefix, limitBytes } : randomStep(prng);
+    const reply = run(store, command);
+    deepEqual(reply, model.request({ slot, session: 0, seq: 1, firstUnacked: 0 }, command), `slot ${slot}`);
+    deepEqual(quotasOf(store), model.quotas, `slot ${slot}`);
+    if (reply.kind === "error" && reply.error.prefix !== undefined) {
+      refusers.add(String(reply.error.prefix));
+    } else if (command.kind !== "setPrefixQuota") {
+      inReserve += quotasOf(store).filter((now, at) => now.usedBytes > Math.max(before[at]?.usedBytes ?? 0, now.limitBytes)).length;
+    }
+  }
+  equal(refusers.size, prefixes.length);
+  ok(inReserve > 20, `${inReserve} steps used a reserve`);
 });

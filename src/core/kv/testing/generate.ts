@@ -123,6 +123,12 @@ export function randomTxn(prng: Prng, now: number, depth = 0): TxnRequest {
   };
 }
 
+/** Only for level 14 and above. The prefixes are nested, and their limits hold few keys. */
+export function randomPrefixQuota(prng: Prng): Command {
+  const prefix = randomKey(prng, false).slice(0, pick(prng, [1, 1, 2]));
+  return { kind: "setPrefixQuota", prefix, limitBytes: pick(prng, [undefined, undefined, nextInt(prng, 0, 600), 2 ** 40]) };
+}
+
 /** `now`, `slot`: the store's, for requests that aim near them. */
 export function randomCommand(prng: Prng, now: number, slot: number): Command {
   const dice = nextInt(prng, 0, 110);

@@ -2,7 +2,7 @@
 import { deepEqual } from "node:assert/strict";
 import { compareBytes } from "../../../base/bytes.ts";
 import { utf8Encode } from "../../../base/utf8.ts";
-import type { HistoryReader, KvStore, ReadView, Restore } from "../kv-store.ts";
+import type { HistoryReader, KvStore, PrefixQuota, ReadView, Restore } from "../kv-store.ts";
 import type { Lease, LeaseImage } from "../leases/lease-table.ts";
 import type { OperationResult } from "../model.ts";
 import { type HistoryEvent, NO_SESSION, type SessionId } from "../model.ts";
@@ -128,4 +128,9 @@ export function restoreWith(restore: Restore, chunks: readonly Uint8Array[], uni
     lent.fill(0);
   }
   return restore.finish();
+}
+
+/** The quotas of prefixes as plain values. */
+export function quotasOf(store: KvStore): readonly PrefixQuota[] {
+  return store.quotas.all.map(({ prefix, limitBytes, usedBytes }) => ({ prefix, limitBytes, usedBytes }));
 }
