@@ -147,6 +147,8 @@ function sizeWarnings(liveBytes: number, memoryBytes: number): readonly string[]
     return [`${data}, too much for the memory of this machine. Servers like it will refuse writes that add to them.`];
   }
   return liveBytes > QUOTA_BYTES_DEFAULT
-    ? [`${data}, more than the default quota. Start the servers with a larger --quota-backend-bytes, or they refuse to add data.`]
+    ? [
+        `${data}, more than the default quota of ${formatBytes(QUOTA_BYTES_DEFAULT)}. Start the servers with a larger --quota-backend-bytes, or they refuse to add data.`,
+      ]
     : [];
 }

@@ -54,7 +54,8 @@ export const ETCD: Store = {
     const { config, folders } = member;
     const { size } = statSync(path);
     if (size >= config.quotaBytes) {
-      throw refusal(`etcd's database would take ${formatBytes(size)}, more than its quota`, "a larger --quota-backend-bytes");
+      const problem = `etcd's database would take ${formatBytes(size)}, more than its quota of ${formatBytes(config.quotaBytes)}`;
+      throw refusal(problem, "a larger --quota-backend-bytes");
     }
     const fingerprint = await checksumOf(path, size);
     // Members announce their own names when they start. Ours need not be unique.

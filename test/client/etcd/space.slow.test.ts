@@ -26,14 +26,14 @@ test("a full store warns, refuses, raises its alarm and recovers by a delete alo
       await client.put(key, VALUE);
     }
     await cluster.awaitStatus(0, "the history is compacted", ({ compactedRevision }) => compactedRevision > 0n);
-    await shows(/fills 80 % of its quota or more/, log);
-    await shows(/fills 80 % of its quota or more/, status);
+    await shows(/fills 80 % of its quota or more\. The data takes [\d.]+ \w+ of [\d.]+ \w+\./, log);
+    await shows(/fills 80 % of its quota or more\. The data takes [\d.]+ \w+ of [\d.]+ \w+\./, status);
     await shows(/alarm list\n\[0\]/, alarms);
 
     await assert.rejects(cluster.nativeClient().put("d", VALUE), /The store is full.*Delete keys/);
     await shows(/database space exceeded/, () => etcdctl.run({ words: "put d", input: VALUE }));
     await shows(/(alarm:NOSPACE.*){3}/s, alarms);
-    await shows(/The store is full/, log);
+    await shows(/The store is full.* The data takes [\d.]+ \w+ of [\d.]+ \w+\./, log);
     await until("the log to explain", async () => {
       await new Etcdctl(cluster.server(0).clientAddress).run({ words: "alarm disarm" });
       return /alarm disarm left NOSPACE standing/.exec(await log());

@@ -1,4 +1,5 @@
 /** Tells the operator, in the log and in `status`, that the store is nearly full or refuses writes. It never refuses anything itself. */
+import { formatBytes } from "../../../base/quantities.ts";
 import { MICROS_A_MILLI } from "../../../base/time.ts";
 import type { Micros } from "../../../paxos/terms/ids.ts";
 import type { KvStats } from "../../kv/kv-store.ts";
@@ -13,8 +14,8 @@ const REMEDY = "Delete keys, or raise quota_bytes on every server.";
 
 const NOTICES = {
   roomy: { level: "info", code: "quota-ok", text: `The data fills less than ${HIGH} of its quota again.` },
-  high: { level: "warn", code: "quota-high", text: `The data fills ${HIGH} of its quota or more. ${REMEDY}` },
-  full: { level: "error", code: "quota-full", text: `The store is full: writes that add data are refused. ${REMEDY}` },
+  high: { level: "warn", code: "quota-high", text: `The data fills ${HIGH} of its quota or more.` },
+  full: { level: "error", code: "quota-full", text: "The store is full: writes that add data are refused." },
   stopped: {
     level: "error",
     code: "quota-alarm",
@@ -35,6 +36,12 @@ function fillingOf({ isFull, alarms, liveBytes, quotaBytes }: KvStats): Filling 
   return liveBytes >= quotaBytes * QUOTA_SHARE_HIGH ? "high" : "roomy";
 }
 
+function fillingText(filling: Filling, { liveBytes, quotaBytes }: KvStats): string {
+  const { text } = NOTICES[filling];
+  const use = `The data takes ${formatBytes(liveBytes)} of ${formatBytes(quotaBytes)}.`;
+  return filling === "high" || filling === "full" ? `${text} ${use} ${REMEDY}` : text;
+}
+
 function fencedText(revision: number): string {
   return `The store is fenced at ${revision}: writes are refused and no lease expires until \`synod fence --lift\`.`;
 }
@@ -53,7 +60,7 @@ export class QuotaMonitor {
   get warnings(): readonly string[] {
     const stats = this.options.applier.store.stats();
     const filling = fillingOf(stats);
-    return [...(stats.isFenced ? [fencedText(stats.revision)] : []), ...(filling === "roomy" ? [] : [NOTICES[filling].text])];
+    return [...(stats.isFenced ? [fencedText(stats.revision)] : []), ...(filling === "roomy" ? [] : [fillingText(filling, stats)])];
   }
 
   tick(now: Micros): void {
@@ -70,8 +77,8 @@ export class QuotaMonitor {
     const filling = fillingOf(stats);
     if (filling !== this.logged) {
       this.logged = filling;
-      const { level, code, text } = NOTICES[filling];
-      this.options.log.log(level, code, text, { bytes: stats.liveBytes, quotaBytes: stats.quotaBytes });
+      const { level, code } = NOTICES[filling];
+      this.options.log.log(level, code, fillingText(filling, stats), { bytes: stats.liveBytes, quotaBytes: stats.quotaBytes });
     }
   }
 }
