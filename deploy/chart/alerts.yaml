@@ -64,19 +64,38 @@ groups:
           summary: "One lost disk can lose writes of {{ $labels.job }}."
           description: Start or add servers.
       - alert: SynodNearlyFull
-        expr: synod_data_bytes / synod_quota_bytes > 0.8
+        expr: synod_data_bytes >= 0.8 * synod_quota_bytes
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the quota."
+          # An alert has only one value, so the limit takes a query.
+          summary: >-
+            {{ $labels.instance }} uses {{ $value | humanize1024 }}B of its quota of
+            {{ range printf "max(synod_quota_bytes{job=%q,namespace=%q,instance=%q})" $labels.job $labels.namespace $labels.instance
+            | query }}{{ .Value | humanize1024 }}B{{ end }}.
           description: Delete keys, or raise quota_bytes.
       - alert: SynodMemoryNearlyFull
-        expr: synod_data_bytes / synod_data_max_bytes > 0.8
+        expr: synod_data_bytes >= 0.8 * synod_data_max_bytes
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of the data that the memory holds."
+          summary: >-
+            {{ $labels.instance }} has {{ $value | humanize1024 }}B of data, and the memory holds
+            {{ range printf "max(synod_data_max_bytes{job=%q,namespace=%q,instance=%q})" $labels.job $labels.namespace $labels.instance
+            | query }}{{ .Value | humanize1024 }}B{{ end }}.
           description: Delete keys, or add memory.
+      - alert: SynodPrefixNearlyFull
+        # Without the setting metrics_prefixes, a quota has a rank in place of a prefix. An empty prefix may have a limit of 0.
+        expr: max by (job, namespace, prefix, rank) (synod_prefix_used_bytes >= 0.8 * synod_prefix_quota_bytes) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ or $labels.prefix (print "The prefix of rank " $labels.rank) }} at {{ $labels.job }} uses
+            {{ $value | humanize1024 }}B of its quota of
+            {{ range printf "min(synod_prefix_quota_bytes{job=%q,namespace=%q,prefix=%q,rank=%q})"
+            $labels.job $labels.namespace $labels.prefix $labels.rank | query }}{{ .Value | humanize1024 }}B{{ end }}.
+          description: "`synod status` names the fullest prefixes. Delete keys there, or raise the limit with `synod quota set`."
       - alert: SynodHistoryCut
         expr: increase(synod_retention_cuts_total[1h]) > 0
         labels: { severity: warning }

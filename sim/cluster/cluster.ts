@@ -284,5 +284,6 @@ function configOf(
     logRotateKeepMs: 0,
     logRotateGzip: "false",
     metricsDetail: "basic",
+    metricsPrefixes: "false",
   };
 }

@@ -37,6 +37,7 @@ import { clientCheckHeaders } from "./client-checks.ts";
 import type { Disk } from "./directory/disk.ts";
 import { foundedFileWarnings, obeyFoundedFile, writeFoundedFile } from "./founded-file.ts";
 import { Gateway, type GatewayOptions } from "./http/gateway.ts";
+import type { Facts } from "./http/metrics/facts.ts";
 import { metricsPage } from "./http/metrics/metrics-page.ts";
 import { pagesOf } from "./http/pages.ts";
 import { clientListeners, exposureOf } from "./listeners.ts";
@@ -287,7 +288,7 @@ function portsOf(parts: Parts, server: Server, { network, proof }: Peers, users:
   const peers = { exchange, doubt: proof.doubt.bind(proof), messageBytesMax: PEER_MESSAGE_BYTES_MAX };
   const forClients = clientServices(services);
   const probed = scrapedStatus(server, { ...services, isBreakable: services.trial !== null });
-  const metrics = metricsPage(() => ({
+  const facts = (): Facts => ({
     probed: probed(),
     status: server.status(),
     counts: server.counts(),
@@ -297,8 +298,9 @@ function portsOf(parts: Parts, server: Server, { network, proof }: Peers, users:
     callerCertificates: credentials.callers.list().certificates,
     clients: trafficOf(server).callers.total(),
     peers: network.traffic,
-  }));
-  const pages = new Map([...pagesOf(server, forClients), ["/metrics", metrics]]);
+  });
+  const pages = new Map([...pagesOf(server, forClients), ["/metrics", metricsPage(server, facts)]]);
+  const forPrometheus = metricsPage(server, facts, { namesPrefixes: config.metricsPrefixes === "true" });
   const gateway = new Gateway({ services: forClients, server, config, webFolder: WEB_FOLDER, pages, secrets: () => credentials.secrets });
   const client = new GrpcServer({
     ...forClients,
@@ -308,7 +310,7 @@ function portsOf(parts: Parts, server: Server, { network, proof }: Peers, users:
     tls: () => credentials.client,
   });
   return {
-    ...metricsPort({ server, config, pages }, forClients, credentials),
+    ...metricsPort({ server, config, pages: new Map(pages).set("/metrics", forPrometheus) }, forClients, credentials),
     gateway,
     client,
     // Unauthenticated connections never displace an authenticated server from this port.

@@ -37,6 +37,7 @@ export function judge(all: readonly ServerRow[]): Health {
       ...strays.map(strayText),
       ...blockedNotes(rows.filter(({ status }) => status !== undefined && !awaitsOnly(connecting, status))),
       ...warningNotes(rows),
+      ...("view" in diagnosis && diagnosis.view.prefixWarning !== "" ? [`warning: ${diagnosis.view.prefixWarning}`] : []),
       ...closingNotes(diagnosis, rows),
     ],
   };

@@ -21,7 +21,7 @@ test("all is well: nothing to do, and how much more may fail", () => {
   deepEqual(explain(IDS.map((id) => seen(id, IDS))), {
     headline: "All is well.",
     clients: "Reads and writes work.",
-    data: "2 more servers may fail. The data fills 10 % of its quota.",
+    data: "2 more servers may fail. The data fills 10 % of its quota: 100 B of 1000 B.",
     remedy: "",
     urgency: "none",
     otherwise: "",
@@ -188,8 +188,15 @@ const TROUBLES: ReadonlyArray<readonly [what: string, rows: readonly ServerRow[]
   [
     "the quota is nearly full",
     IDS.map((id) => seen(id, IDS, { dataBytes: 920n })),
-    "The data fills 92 % of its quota.",
+    "The data fills 92 % of its quota: 920 B of 1000 B.",
     "Delete what is not needed, or raise quota_bytes on every server.",
+    "later",
+  ],
+  [
+    "a prefix is nearly full",
+    IDS.map((id) => seen(id, IDS, { prefixWarning: "Make room." })),
+    "The cluster works, and a prefix is short of room.",
+    "Make room.",
     "later",
   ],
   [

@@ -4,7 +4,7 @@
  */
 
 import { unreachable } from "../../base/assert.ts";
-import { joined } from "../../base/quantities.ts";
+import { formatBytes, joined } from "../../base/quantities.ts";
 import type { Member, StatusResponse } from "../gen/admin_pb.ts";
 import { type Diagnosis, diagnose, isConnecting, obstacleAt, type Shortage, straysOf, strayText, type Trouble } from "./diagnosis.ts";
 import { differingSettings, groupsText, laxAccess } from "./differences.ts";
@@ -279,15 +279,17 @@ function explainMildWarnings(
   if (rows.some(({ refusal }) => refusal !== undefined)) {
     return { ...explainRefusal(rows), urgency: "later" };
   }
-  const share = shareOfQuota(view);
-  if (share >= QUOTA_SHARE_MANY) {
+  if (shareOfQuota(view) >= QUOTA_SHARE_MANY) {
     const clients = `${WORKS} Once the quota is full, writes are refused.`;
-    return { headline: `The data fills ${percent(share)} of its quota.`, clients, remedy: MAKE_ROOM, urgency: "later" };
+    return { headline: quotaText(view), clients, remedy: MAKE_ROOM, urgency: "later" };
   }
   const [warning] = [...rows.flatMap(({ status }) => status?.warnings ?? []), ...differingSettings(rows)];
   const [stray] = straysOf(rows);
   if (warning === undefined && stray !== undefined) {
     return { headline: "The cluster works, and an endpoint is no member.", remedy: strayText(stray), urgency: "later" };
+  }
+  if (warning === undefined && view.prefixWarning !== "") {
+    return { headline: "The cluster works, and a prefix is short of room.", remedy: view.prefixWarning, urgency: "later" };
   }
   return warning === undefined
     ? { headline: calm, remedy: "", urgency: "none" }
@@ -301,7 +303,8 @@ function spareText(view: StatusResponse, spare: number): string {
 }
 
 function quotaText(view: StatusResponse): string {
-  return view.quotaBytes === 0n ? "" : `The data fills ${percent(shareOfQuota(view))} of its quota.`;
+  const sizes = `${formatBytes(Number(view.dataBytes))} of ${formatBytes(Number(view.quotaBytes))}`;
+  return view.quotaBytes === 0n ? "" : `The data fills ${percent(shareOfQuota(view))} of its quota: ${sizes}.`;
 }
 
 function shareOfQuota({ dataBytes, quotaBytes }: StatusResponse): number {

@@ -5,6 +5,7 @@ import { canonicalOf } from "../../base/address.ts";
 import { LEVEL_MAX } from "../../base/levels.ts";
 import { NOBODY } from "../../core/kv/auth/model.ts";
 import { checkRoot } from "../../core/kv/auth/rights.ts";
+import { prefixWarning } from "../../core/server/monitors/full-prefixes.ts";
 import { PROBE_MS } from "../../core/server/requests/probe.ts";
 import type { Server } from "../../core/server/server.ts";
 import type { ServerStatus } from "../../core/server/status.ts";
@@ -33,16 +34,17 @@ export type Proofs = {
 /** A probe takes at most this share of the time that its call has left, so that the caller hears the outcome. */
 const PROBE_SHARE = 0.8;
 
-export function statusService(server: Pick<Server, "status" | "probe">, facts: ProcessFacts): readonly Rpc[] {
+export function statusService(server: Pick<Server, "status" | "probe" | "store">, facts: ProcessFacts): readonly Rpc[] {
   return [
     cold(Admin.method.status, { access: "reader", needs: "own-log" }, ({ probe }, { responder, stream, who }) => {
       const isRoot = countsAsRoot(who);
       const status = server.status();
+      const prefixes = { prefixWarning: prefixWarning(server.store.quotas.all, who.readable) };
       if (!probe || !isWorthProbing(status)) {
-        return responseOf(status, facts, isRoot);
+        return { ...responseOf(status, facts, isRoot), ...prefixes };
       }
       const withinMs = Math.min(PROBE_MS, PROBE_SHARE * (responder.deadlineMs(stream) ?? Number.POSITIVE_INFINITY));
-      return server.probe(withinMs).then((stuck) => ({ ...responseOf(server.status(), facts, isRoot), stuck: stuck ?? "" }));
+      return server.probe(withinMs).then((stuck) => ({ ...responseOf(server.status(), facts, isRoot), ...prefixes, stuck: stuck ?? "" }));
     }),
   ];
 }

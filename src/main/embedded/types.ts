@@ -56,6 +56,8 @@ export type ClusterOptions = {
   readonly logRotateGzip?: boolean;
   /** Default `basic`. `extensive` also times each call, for `grpc_server_handling_seconds`. */
   readonly metricsDetail?: "basic" | "extensive";
+  /** Whether `metricsListen` and `metricsTlsListen` name the prefixes of quotas, to all who reach them. */
+  readonly metricsPrefixes?: boolean;
   /** The file with the cluster's secret; made if it is missing. Default: a random secret that only this process knows. */
   readonly secretFile?: string;
   /** Path of the certificate of this server for clients, PEM: turns on TLS on `myAddr` (with key). */

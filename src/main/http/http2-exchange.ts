@@ -80,7 +80,9 @@ class Http2Response extends EventEmitter implements HttpResponse {
   flushHeaders(): void {}
 
   write(text: Uint8Array): void {
-    this.stream.write(text);
+    if (this.hasBody) {
+      this.stream.write(text);
+    }
   }
 
   end(content: string | Uint8Array = EMPTY_BYTES): void {

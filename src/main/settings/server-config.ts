@@ -118,6 +118,9 @@ export function resolveServerConfig(options: ResolveOptions): ResolvedConfig {
       ...connectionWarnings(merged, scalars),
       ...loweredWarnings(merged),
       ...failRateWarnings(scalars),
+      ...(scalars.metricsPrefixes === "true" && addresses.metricsListen.length + addresses.metricsTlsListen.length === 0
+        ? ["metrics_prefixes has no effect without metrics_listen or metrics_tls_listen"]
+        : []),
     ],
   };
   return { config, shown: showSettings(options) };

@@ -15,7 +15,7 @@ const skip = missing("promtool");
 /** The clock of promtool begins at 0. */
 const DAY_SECONDS = 86_400;
 const GONE = "SynodAllServersGone";
-const rules: ReadonlyArray<{ alert: string; expr: string }> = parse(readFileSync(ALERTS, "utf8")).groups[0].rules;
+const rules: ReadonlyArray<{ alert: string; expr: string; annotations: object }> = parse(readFileSync(ALERTS, "utf8")).groups[0].rules;
 
 async function judge(series: Record<string, string>, expectations: object, interval = "1m"): Promise<void> {
   const input_series = Object.entries(series).map(([name, values]) => ({ series: name, values }));
@@ -197,6 +197,45 @@ test("a backup is missed two hours after its time, and where none was ever made"
   await judgeAlert("SynodBackupMissed", { up: "1x5" }, { quiet: [1], firing: [4] }, 5);
 });
 
+test("a warning about room names the use and the limit, and comes once for each prefix", { skip }, async () => {
+  const quota = (labels: string, usedBytes: number, limitBytes: number) =>
+    ["a", "b", "c"].flatMap((instance) => [
+      [`synod_prefix_used_bytes{job="synod",instance="${instance}",${labels}}`, `${usedBytes}x9`],
+      [`synod_prefix_quota_bytes{job="synod",instance="${instance}",${labels}}`, `${limitBytes}x9`],
+    ]);
+  const series = Object.fromEntries([
+    ...quota(String.raw`prefix="a\\x22}/"`, 1024, 1280),
+    ...quota('prefix="roomy/"', 79, 100),
+    ...quota('prefix="closed/"', 0, 0),
+    ...quota('prefix="frozen/"', 100, 0),
+    ...quota('namespace="n",rank="1"', 900, 1000),
+    ...quota('namespace="other",rank="1"', 0, 5),
+    ['synod_data_bytes{job="synod",instance="a"}', "900x9"],
+    ['synod_quota_bytes{job="synod",instance="a"}', "1000x9"],
+    ['synod_quota_bytes{job="synod",instance="b"}', "2000x9"],
+    ['synod_data_max_bytes{job="synod",instance="a"}', "1010x9"],
+  ]);
+  const firing = (alertname: string, ...alerts: ReadonlyArray<readonly [labels: object, summary: string]>) => ({
+    alertname,
+    eval_time: "6m",
+    exp_alerts: alerts.map(([labels, summary]) => ({
+      exp_labels: { job: "synod", severity: "warning", ...labels },
+      exp_annotations: { ...rules.find(({ alert }) => alert === alertname)?.annotations, summary },
+    })),
+  });
+  const alert_rule_test = [
+    firing("SynodNearlyFull", [{ instance: "a" }, "a uses 900B of its quota of 1000B."]),
+    firing("SynodMemoryNearlyFull", [{ instance: "a" }, "a has 900B of data, and the memory holds 1010B."]),
+    firing(
+      "SynodPrefixNearlyFull",
+      [{ prefix: "a\\x22}/" }, "a\\x22}/ at synod uses 1kiB of its quota of 1.25kiB."],
+      [{ prefix: "frozen/" }, "frozen/ at synod uses 100B of its quota of 0B."],
+      [{ namespace: "n", rank: "1" }, "The prefix of rank 1 at synod uses 900B of its quota of 1000B."],
+    ),
+  ];
+  await judge(series, { alert_rule_test });
+});
+
 test("every condition holds for a server that has every trouble", { skip }, async () => {
   const series = {
     'up{job="synod"}': "0x20",
@@ -210,6 +249,8 @@ test("every condition holds for a server that has every trouble", { skip }, asyn
     synod_data_bytes: "90x20",
     synod_quota_bytes: "100x20",
     synod_data_max_bytes: "110x20",
+    synod_prefix_used_bytes: "80x20",
+    synod_prefix_quota_bytes: "100x20",
     synod_retention_cuts_total: "0 1x20",
     synod_audit_lost_total: "0 1x20",
     synod_certificate_expiry_timestamp_seconds: `${13 * DAY_SECONDS}x20`,
@@ -231,6 +272,7 @@ test("a server has every metric that the alerts name", async (t) => {
   const server = await startServer({ inMemory: true, cert: pathOf("server-db.crt"), key: pathOf("server-db.key") });
   t.after(() => server.stop());
   const ca = readFileSync(pathOf("ca.crt"), "utf8");
+  await output([SYNOD, "quota", "set", "a/", "1MiB", "--endpoints", server.endpoint, "--cacert", pathOf("ca.crt")]);
   const { text: page } = await askHttp(server.endpoint.replace("https://", ""), "/metrics", "", { method: "GET", ca });
   const names = rules.flatMap(({ expr }) => expr.match(/\bsynod_\w+/g) ?? []);
   assert.ok(names.length > 10);

@@ -337,6 +337,7 @@ export const SETTING_TABLE = {
   logRotateGzip: choice("own", ["true", "false"], "false", "whether rotated log files are compressed"),
   slowCallMs: number("own", "duration", [0, 300, DAY], "a read or write that takes longer is logged, with its caller and keys; 0: none is"),
   metricsDetail: choice("own", ["basic", "extensive"], "basic", "extensive: also time each call, for the histograms of calls and requests"),
+  metricsPrefixes: choice("own", ["true", "false"], "false", "whether metrics_listen and metrics_tls_listen name the prefixes of quotas"),
   pingMs: number("cluster", "duration", [10, 100, MINUTE], "heartbeat interval"),
   grantMs: number(
     "cluster",

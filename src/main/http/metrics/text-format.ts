@@ -15,7 +15,7 @@ export function textOf({ name, type, help, samples }: Family): string {
   return text;
 }
 
-function linesOf(name: string, { labels, value }: Sample): string {
+export function linesOf(name: string, { labels, value }: Sample): string {
   const pairs = pairsOf(labels);
   if (typeof value === "number") {
     return line(name, pairs, value);

@@ -102,6 +102,7 @@ test("defaults", () => {
     logRotateKeepMs: 0,
     logRotateGzip: "false",
     metricsDetail: "basic",
+    metricsPrefixes: "false",
     pingMs: 100,
     grantMs: 600,
     suspectMs: 600,

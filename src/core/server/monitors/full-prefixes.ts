@@ -1,0 +1,43 @@
+/** Finds the prefixes that are nearest to their quotas. That is their owners' problem, so it has no part in a server's health. */
+import { partitionPoint } from "../../../base/arrays.ts";
+import { quotedBytes } from "../../../base/byte-string.ts";
+import { formatBytes, joined } from "../../../base/quantities.ts";
+import { covers, type Ranges } from "../../kv/auth/ranges.ts";
+import type { PrefixQuota } from "../../kv/kv-store.ts";
+import { QUOTA_SHARE_HIGH } from "../../kv/limits.ts";
+import { prefixEnd } from "../../kv/model.ts";
+
+const NAMED_MAX = 3;
+
+/** A prefix with a limit of 0 counts as full only while it has keys. */
+function shareOf({ usedBytes, limitBytes }: PrefixQuota): number {
+  return usedBytes / Math.max(limitBytes, 1);
+}
+
+/** The `count` fullest quotas, the fullest first. It does not sort them all, which would hold up other calls. */
+export function fullest(quotas: readonly PrefixQuota[], count: number): readonly PrefixQuota[] {
+  const found: PrefixQuota[] = [];
+  for (const quota of quotas) {
+    const share = shareOf(quota);
+    const place = partitionPoint(found, (other) => shareOf(other) >= share);
+    if (place < count) {
+      found.splice(place, 0, quota);
+      found.splice(count);
+    }
+  }
+  return found;
+}
+
+/** The warning for a caller who may read `readable`; empty if none of its prefixes is nearly full. */
+export function prefixWarning(quotas: readonly PrefixQuota[], readable: Ranges): string {
+  const high = quotas.filter((quota) => shareOf(quota) >= QUOTA_SHARE_HIGH && covers(readable, quota.prefix, prefixEnd(quota.prefix)));
+  if (high.length === 0) {
+    return "";
+  }
+  const named = fullest(high, NAMED_MAX).map(
+    ({ prefix, usedBytes, limitBytes }) => `${quotedBytes(prefix)} (${formatBytes(usedBytes)} of ${formatBytes(limitBytes)})`,
+  );
+  const more = high.length > NAMED_MAX ? [`${high.length - NAMED_MAX} more`] : [];
+  const list = joined([...named, ...more]);
+  return `At ${QUOTA_SHARE_HIGH * 100} % of their quota or more: ${list}. Delete keys there, or raise the limit with \`synod quota set\`.`;
+}
