@@ -86,6 +86,8 @@ archive:
 monitoring:
   serviceMonitor: false
   alerts: false
+  # A ConfigMap for Grafana's sidecar. The dashboard shows any cluster, so set this in only one release.
+  dashboard: false
   labels: {}
 
 # The setting coordinator_priority of the pods, in their order: [2, 1] prefers pod 0, then pod 1.

@@ -8,7 +8,8 @@ export class ArchiverProcess {
   /** All that it has printed, in all its lives. */
   log = "";
   private child: ChildProcessWithoutNullStreams | undefined;
-  private readonly address: string;
+  /** Of its metrics. */
+  readonly address: string;
   private readonly args: readonly string[];
   private readonly env: Readonly<Record<string, string>>;
 

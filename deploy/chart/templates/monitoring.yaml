@@ -53,3 +53,13 @@ metadata:
 {{- end }}
 spec: {{- $rules | nindent 2 }}
 {{- end }}
+{{- if .Values.monitoring.dashboard }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-dashboard
+  labels: {{ merge dict $labels (dict "grafana_dashboard" "1") | toJson }}
+data:
+  synod.json: {{ .Files.Get "dashboard.json" | toJson }}
+{{- end }}

@@ -174,6 +174,12 @@ test("an archive is verified with a server's memory and beside its volume, unles
   assert.deepEqual([off.CronJob, off.PrometheusRule.spec.groups.at(-1).name], [undefined, "synod-archive"]);
 });
 
+test("the chart hands the dashboard to Grafana's sidecar unchanged", { skip: missing("helm") }, async () => {
+  const { metadata, data } = (await render(["monitoring.dashboard=true"])).ConfigMap;
+  assert.equal(metadata.labels.grafana_dashboard, "1");
+  assert.equal(data["synod.json"], readFileSync(join(CHART, "dashboard.json"), "utf8"));
+});
+
 test("servers keep off each other's nodes, beside the user's own affinity, unless they may share", { skip: missing("helm") }, async () => {
   const required = (...terms: readonly object[]) => ({ podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: terms } });
   const mine = { topologyKey: "rack" };

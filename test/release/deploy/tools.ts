@@ -9,6 +9,7 @@ export const CHART = join(DEPLOY, "chart");
 export const ALERTS = join(CHART, "alerts.yaml");
 export const ARCHIVE_ALERTS = join(CHART, "archive-alerts.yaml");
 export const BACKUP_ALERTS = join(DEPLOY, "backup-alerts.yaml");
+export const DASHBOARD = join(CHART, "dashboard.json");
 
 const SOURCES = {
   buildah: "Debian: buildah",
@@ -28,6 +29,7 @@ const SOURCES = {
   iptables: "Debian: iptables",
   etcd: "scripts/build-etcd.sh",
   etcdctl: "Debian: etcd-client",
+  prometheus: "Debian: prometheus",
   promtool: "Debian: prometheus",
   "systemd-analyze": "Debian: systemd",
   "systemd-nspawn": "Debian: systemd-container",

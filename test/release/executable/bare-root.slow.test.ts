@@ -65,7 +65,14 @@ function install(archive: string): void {
   deepEqual(readdirSync(installed("bin")), ["etcdctl", "synod", "synodctl"]);
   equal(readFileSync(installed("bin/etcdctl"), "utf8"), "etcd's own");
   equal(run(root, "find", installed("bin/synod"), installed("share/synod"), "-not", "-uid", "0", "-o", "-perm", "/022"), "");
-  for (const path of ["LICENSE", "docs/README.md", "deploy/synod.service", "deploy/synod-backup.timer", "deploy/chart/alerts.yaml"]) {
+  for (const path of [
+    "LICENSE",
+    "docs/README.md",
+    "deploy/synod.service",
+    "deploy/synod-backup.timer",
+    "deploy/chart/alerts.yaml",
+    "deploy/chart/dashboard.json",
+  ]) {
     ok(existsSync(installed(`share/synod/${path}`)), path);
   }
   match(readFileSync(installed("share/synod/LICENSES.txt"), "utf8"), /Copyright Node\.js contributors/);
