@@ -51,7 +51,8 @@ test("full prefixes show to those who may read them, and leave the cluster healt
     await eachOf(fillers, 64, (prefix) => setQuota(caller, prefix, 1000));
     await cluster.awaitEqual();
     await Promise.all(["root", "c", "stranger"].map((user) => run(`user add ${user}:pw`)));
-    for (const line of ["role add c", "role grant-permission c read t/c/ --prefix", "user grant-role c c", "auth enable"]) {
+    const rights = ["t/c/ --prefix", "t/d/"].map((keys) => `role grant-permission c read ${keys}`); // one key is not its prefix
+    for (const line of ["role add c", ...rights, "user grant-role c c", "auth enable"]) {
       await run(line);
     }
 

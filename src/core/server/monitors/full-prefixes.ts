@@ -5,7 +5,7 @@ import { formatBytes, joined } from "../../../base/quantities.ts";
 import { covers, type Ranges } from "../../kv/auth/ranges.ts";
 import type { PrefixQuota } from "../../kv/kv-store.ts";
 import { QUOTA_SHARE_HIGH } from "../../kv/limits.ts";
-import { prefixEnd } from "../../kv/model.ts";
+import { OPEN_END, prefixEnd } from "../../kv/model.ts";
 
 const NAMED_MAX = 3;
 
@@ -28,9 +28,14 @@ export function fullest(quotas: readonly PrefixQuota[], count: number): readonly
   return found;
 }
 
+/** The first two checks decide for nearly all prefixes, and spare them the copy that `prefixEnd` makes. */
+function isReadable(prefix: Uint8Array, readable: Ranges): boolean {
+  return covers(readable, prefix) && (covers(readable, prefix, OPEN_END) || covers(readable, prefix, prefixEnd(prefix)));
+}
+
 /** The warning for a caller who may read `readable`; empty if none of its prefixes is nearly full. */
 export function prefixWarning(quotas: readonly PrefixQuota[], readable: Ranges): string {
-  const high = quotas.filter((quota) => shareOf(quota) >= QUOTA_SHARE_HIGH && covers(readable, quota.prefix, prefixEnd(quota.prefix)));
+  const high = quotas.filter((quota) => shareOf(quota) >= QUOTA_SHARE_HIGH && isReadable(quota.prefix, readable));
   if (high.length === 0) {
     return "";
   }
