@@ -74,7 +74,7 @@ async function askWhoChanged({ servers, operator }: Site): Promise<void> {
 
 async function backUpAndWatch({ operator }: Site): Promise<void> {
   await operator.run(STAND_INS + manual.block("alerts"));
-  await awaitSeries(operator, "up == 1", "job", ["node", "synod", "synod", "synod"]);
+  await awaitSeries(operator, "up == 1", "job", ["node", "synod-etcd", "synod-etcd", "synod-etcd"]);
   await awaitSeries(operator, "ALERTS", "alertname", ["SynodBackupMissed"]);
   await operator.run(manual.block("backups"));
   await awaitSeries(operator, "ALERTS", "alertname", []);
@@ -103,7 +103,7 @@ async function restore({ servers, operator }: Site): Promise<void> {
   const revision = async (): Promise<number> => JSON.parse(await operator.run("synod get shop/open -w json")).header.revision;
   const before = await revision();
   await Promise.all(servers.map((server) => server.run("systemctl stop synod")));
-  await awaitSeries(operator, 'ALERTS{alertname="SynodNoQuorum"}', "job", ["synod"]);
+  await awaitSeries(operator, 'ALERTS{alertname="SynodNoQuorum"}', "job", ["synod-etcd"]);
   for (const server of servers) {
     await operator.run(`cp "$(ls ${BACKUPS}/*.backup | tail -n 1)" /mnt/${server.address}/srv/operator/monday`);
     await server.run(blockWith("recovery", "--config /etc/synod.conf"));
