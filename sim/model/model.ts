@@ -239,7 +239,7 @@ export class Model {
         this.refusedBytes = 0;
         return { kind: "quotaSet", revision };
       case "setPrefixQuota":
-        this.prefixQuotas.set(command.prefix, command.limitBytes);
+        this.users.revision += this.prefixQuotas.set(command.prefix, command.limitBytes) ? 1 : 0;
         return { kind: "quotaSet", revision };
       case "setAlarm":
       case "setFence":

@@ -16,9 +16,10 @@ export class PrefixQuotas {
     return [...this.byName].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, limit]) => limit);
   }
 
-  /** Without a limit, it removes the quota. */
-  set(prefix: Uint8Array, limitBytes: number | undefined): void {
+  /** Without a limit, it removes the quota. Returns whether anything has changed. */
+  set(prefix: Uint8Array, limitBytes: number | undefined): boolean {
     const name = nameOf(prefix);
+    const before = this.byName.get(name)?.limitBytes;
     if (limitBytes === undefined) {
       this.byName.delete(name);
     } else if (this.byName.size === PREFIX_QUOTAS_MAX && !this.byName.has(name)) {
@@ -26,6 +27,7 @@ export class PrefixQuotas {
     } else {
       this.byName.set(name, { prefix, limitBytes });
     }
+    return limitBytes !== before;
   }
 
   /** Throws for the first quota that has no room for its part of `operations`. They are tried write by write, from the inside out. */

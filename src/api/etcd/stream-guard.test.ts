@@ -24,7 +24,7 @@ test("a stream ends when its server stops; after three elections without a coord
   ] as const) {
     const clock = new TestClock();
     const stream = { closed: false, metadata: header.split(" ").map((field) => field.split("=")) };
-    const store = { auth: { isEnabled: users === "on", isUnused: users === "unused" } };
+    const store = { auth: { isEnabled: users === "on", hasHadUsers: users !== "unused" } };
     let heard: string | undefined;
     new StreamGuard({ clock, store, withoutCoordinatorMs, takesStreams }, 1000).add(stream as unknown as ServerStream, ({ text }) => {
       stream.closed = true;

@@ -21,7 +21,7 @@ import { Poller } from "../rpc/terms/timers.ts";
 /** As in etcd, a stream survives this many election timeouts without a leader. */
 const ELECTIONS_MAX = 3;
 
-type Users = Pick<Auth, "isEnabled" | "isUnused">;
+type Users = Pick<Auth, "isEnabled" | "hasHadUsers">;
 type GuardedServer = Pick<Server, "clock" | "withoutCoordinatorMs" | "takesStreams"> & { readonly store: { readonly auth: Users } };
 
 export class StreamGuard {
@@ -60,7 +60,7 @@ export class StreamGuard {
  * Synod's client keeps its token. Go's logs in before each stream if it has a password, and gives its watchers up if that fails. A login
  * needs a quorum once a store has had users. While they are off, no token shows which client has a password.
  */
-function reopensWithoutQuorum(metadata: Metadata, { isEnabled, isUnused }: Users): boolean {
-  const mayLogIn = isEnabled ? metadataGet(metadata, "token") !== undefined : !isUnused;
+function reopensWithoutQuorum(metadata: Metadata, { isEnabled, hasHadUsers }: Users): boolean {
+  const mayLogIn = isEnabled ? metadataGet(metadata, "token") !== undefined : hasHadUsers;
   return metadataGet(metadata, "user-agent") === OWN_AGENT || (metadataGet(metadata, GO_HEADER) !== undefined && !mayLogIn);
 }

@@ -18,6 +18,7 @@ export type Summary = {
   readonly revision: number;
   readonly authRevision: number;
   readonly keyCount: number;
+  readonly userCount: number;
   readonly keys: string;
   readonly leases: string;
   readonly users: string;
@@ -95,6 +96,7 @@ class Tally implements Load {
       revision,
       authRevision: users.revision,
       keyCount: this.keySum.count,
+      userCount: users.users.length,
       keys: this.keySum.text(),
       leases: this.leaseSum.text(),
       users: hashBytes(utf8Encode([users.isEnabled, ...accounts.sort()].join())),

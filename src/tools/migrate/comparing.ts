@@ -3,14 +3,11 @@ import type { Summary } from "../../core/offline/state-summary.ts";
 import { compareServices, type Difference, refuseUnaccepted } from "./differences.ts";
 import type { Task } from "./task.ts";
 
-/** The revision of the users in a store that has never had one. */
-const NO_USERS = 1;
-
 /** Throws unless the operator has accepted each difference of the settings, and those in `more`. */
-export function checkDifferences({ member, from, to, accepted }: Task, { authRevision }: Summary, more: readonly Difference[] = []): void {
+export function checkDifferences({ member, from, to, accepted }: Task, { userCount }: Summary, more: readonly Difference[] = []): void {
   // Settings that are typed may lack the one by which the old server has found its data.
   const old = { ...member.old, dataDir: member.folders.dataDir };
-  const ofSettings = compareServices({ old, next: member.service, hasUsers: authRevision > NO_USERS });
+  const ofSettings = compareServices({ old, next: member.service, hasUsers: userCount > 0 });
   const remedy =
     ofSettings.length === 0
       ? "removing the cause: see docs/etcd/migration.md"

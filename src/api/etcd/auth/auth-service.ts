@@ -45,7 +45,7 @@ function loginCalls(options: AuthOptions): readonly Rpc[] {
   const header = () => headerOf(server, server.store.revision);
   /** Clients ask these calls first, and must get on to those that a server answers without a quorum. */
   const isCutOff = (): boolean => server.withoutCoordinatorMs > 0;
-  const needsQuorum = (): boolean => !(isCutOff() && server.store.auth.isUnused);
+  const needsQuorum = (): boolean => !isCutOff() || server.store.auth.hasHadUsers;
   const status = async (call: Call) => {
     if (!isCutOff()) {
       await new AuthCall(options, call).catchUp();

@@ -30,12 +30,14 @@ const NO_RANGES: RoleRanges = { read: [], write: [] };
 const ONLY_ROOT: readonly string[] = [ROOT];
 
 /** The users as all but the state machine see them. */
-export type Auth = Readonly<Pick<AuthTable, "isEnabled" | "revision" | "isUnused" | "users" | "roles" | "tokens" | "memoryBytes">> &
+export type Auth = Readonly<
+  Pick<AuthTable, "isEnabled" | "revision" | "isUnused" | "hasHadUsers" | "users" | "roles" | "tokens" | "memoryBytes">
+> &
   Pick<AuthTable, "listener" | "userOf" | "rolesOf" | "rangesOf" | "tokenBytes" | "surplusTokens">;
 
 export class AuthTable {
   isEnabled = false;
-  /** etcd's auth revision: it rises with each change of a user or a role, and with disabling. */
+  /** etcd's auth revision: it rises with each change of a user, a role or a prefix's quota, and with disabling. */
   revision = 1;
   /** The id that the next user gets. */
   nextUser: number = FIRST_USER;
@@ -58,9 +60,13 @@ export class AuthTable {
   private readonly hasher = new ItemHasher();
   private readonly tokenWriter = new ByteWriter();
 
-  /** Whether there never was a user or a role. Such a state has the snapshot and the hash of the levels before users. */
+  /** Whether there never was a user, a role or a quota. Such a state has the snapshot and the hash of the levels before users. */
   get isUnused(): boolean {
     return this.revision === 1 && this.sum.count === 0;
+  }
+
+  get hasHadUsers(): boolean {
+    return this.nextUser > FIRST_USER;
   }
 
   /** By name. */

@@ -96,6 +96,14 @@ test("a snapshot has the quotas of its moment, and the newest version only if it
   equal(chunksOf(store.openReadView())[0][11], 8);
 });
 
+test("each change of a quota raises the auth revision, and nothing else about users", () => {
+  const store = Store.empty();
+  const revisions = [5, 5, 4, undefined, undefined].map((limit) => run(store, quota("a/", limit)) && store.auth.revision);
+  deepEqual(revisions, [2, 2, 3, 4, 4]);
+  const { auth } = restoreFrom(chunksOf(store.openReadView()));
+  deepEqual([auth.revision, auth.hasHadUsers], [4, false]);
+});
+
 test("level 13 has no quotas, and their number has a limit", () => {
   throws(() => run(Store.empty(), quota("a/", 1), 13), /whose level lacks it/);
   const store = Store.empty();

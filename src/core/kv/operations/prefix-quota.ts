@@ -14,15 +14,22 @@ import type { Reply } from "./reply.ts";
 /** What decides whether there is room for a command's writes. */
 export type Space = Pick<ApplyContext, "mvcc" | "quota" | "rules" | "auth" | "caller">;
 
-/** Sets a quota, or removes it if there is no limit. */
-export function applyPrefixQuota({ mvcc, budget }: ApplyContext, prefix: Uint8Array, limitBytes: number | undefined): Reply {
+/**
+ * Sets a quota, or removes it if there is no limit. A change makes no event, so it raises the auth revision, as a change of a role does:
+ * by that, archivers and mirrors notice it.
+ */
+export function applyPrefixQuota({ mvcc, auth, budget }: ApplyContext, prefix: Uint8Array, limitBytes: number | undefined): Reply {
   const { quotas } = mvcc;
+  const limitBefore = quotas.get(prefix)?.limitBytes;
   if (limitBytes === undefined) {
     quotas.remove(prefix);
-  } else if (quotas.all.length < PREFIX_QUOTAS_MAX || quotas.get(prefix) !== undefined) {
+  } else if (quotas.all.length < PREFIX_QUOTAS_MAX || limitBefore !== undefined) {
     budget.left -= quotas.set(prefix, limitBytes);
   } else {
     return refusal(mvcc, kvError("too-many-quotas"));
+  }
+  if (limitBytes !== limitBefore) {
+    auth.revision++;
   }
   return { kind: "quotaSet", revision: revision(mvcc.visibleRevision) };
 }
