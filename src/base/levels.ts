@@ -12,6 +12,8 @@ export const LEVEL_SERVING = 13;
 export const LEVEL_SYNCED_PROPOSE = 14;
 /** From this level on, every server takes an Inform for a heartbeat (PROTOCOL §2.1). */
 export const LEVEL_INFORM_HEARTBEAT = 14;
+/** From this level on, a state may hold quotas of prefixes. */
+export const LEVEL_PREFIX_QUOTAS = 14;
 /** The newest level of this build. */
 export const LEVEL_MAX = 14;
 /** The target of the upgrades in tests, which differs from LEVEL_MAX only in its number. No release will ever have it. */

@@ -10,8 +10,7 @@ import { formatBytes } from "../../base/quantities.ts";
 import { BoltReader } from "../../core/etcd-file/bolt-reader.ts";
 import { type Load, readDatabase } from "../../core/etcd-file/import.ts";
 import { EtcdFileRefused, writeVersion } from "../../core/etcd-file/records.ts";
-import type { UserListing } from "../../core/kv/auth/model.ts";
-import type { KvStore } from "../../core/kv/kv-store.ts";
+import type { Access, KvStore } from "../../core/kv/kv-store.ts";
 import { EMPTY_REVISION, type LeaseId, NO_LEASE, type Pair } from "../../core/kv/model.ts";
 import { Store } from "../../core/kv/store.ts";
 import { CliError, EXIT, fileFailure } from "../../terminal/errors.ts";
@@ -34,7 +33,7 @@ export type Keys = {
   readonly base: Base;
   /** The revision and the users of the base's file. */
   readonly baseRevision: number;
-  readonly users: UserListing;
+  readonly users: Access;
   /** The leases whose time to live the archiver did not learn. */
   readonly guessedLeases: number;
 };
@@ -128,7 +127,7 @@ export async function stateFrom(archive: ArchiveReader, base: Base, { timeline, 
 }
 
 /** Rejects with `Damage`. */
-export async function usersOf(archive: ArchiveReader, base: Base): Promise<UserListing> {
+export async function usersOf(archive: ArchiveReader, base: Base): Promise<Access> {
   return (await readBase(archive, base, { addLease: () => {}, addVersion: () => {}, memoryBytes: 0 })).users;
 }
 

@@ -1,8 +1,8 @@
 /**
- * Finds the users that go with a point. Only bases hold users; the log tells when they changed. So they come from a base that has the same
+ * Finds the users and quotas of a point. Only bases hold them; the log tells when they changed. So they come from a base that has the same
  * version, else from a later one, and the caller is told whenever they are not known to be those of the point.
  */
-import type { UserListing } from "../../core/kv/auth/model.ts";
+import type { Access } from "../../core/kv/kv-store.ts";
 import type { Base } from "../format/bases.ts";
 import { hasAuth, UNKNOWN_USERS, usersVersion } from "../format/object.ts";
 import { isoTime, type Point } from "./point.ts";
@@ -10,7 +10,7 @@ import { type ArchiveReader, Damage, orDamage } from "./reader.ts";
 import { type Keys, usersOf } from "./state.ts";
 
 export type ChosenUsers = {
-  readonly users: UserListing;
+  readonly users: Access;
   /** How they compare with those that the cluster had at the point. `newer` may be the same, and `unknown` may be older. */
   readonly match: "same" | "newer" | "older" | "unknown";
   /** Authentication was or may have been on at the point, and is off in `users`. */
@@ -43,7 +43,7 @@ export async function chooseUsers(archive: ArchiveReader, point: Point, keys: Om
 
 /** A warning, unless they are the same. */
 export function describeUsers({ users, match, savedMs }: ChosenUsers): string | undefined {
-  const saved = `Users and roles are as of ${isoTime(savedMs)}`;
+  const saved = `Users, roles and quotas are as of ${isoTime(savedMs)}`;
   const doubts = {
     same: undefined,
     newer: `${saved}. They changed around this revision, and may be newer than its keys.`,
@@ -54,7 +54,7 @@ export function describeUsers({ users, match, savedMs }: ChosenUsers): string | 
   return doubts[match] && `${doubts[match]} Check them after the restore.${openness}`;
 }
 
-function versionOf({ revision, isEnabled }: UserListing): number {
+function versionOf({ revision, isEnabled }: Access): number {
   return usersVersion(revision, isEnabled);
 }
 

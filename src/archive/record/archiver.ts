@@ -106,10 +106,13 @@ export class Archiver {
       }
     }
     if (failure === undefined && this.lack === "users") {
-      throw new CliError("stopped with every write, but the archive lacks the latest changes of users: there was no time for a base", {
-        exitCode: EXIT.unhealthy,
-        hint: "the same command again, until it has saved a base",
-      });
+      throw new CliError(
+        "stopped with every write, but the archive lacks the latest changes of users or quotas: there was no time for a base",
+        {
+          exitCode: EXIT.unhealthy,
+          hint: "the same command again, until it has saved a base",
+        },
+      );
     }
     if (failure === undefined && this.lack === "check") {
       throw new CliError("stopped before it could check that the archive restores the latest writes", {

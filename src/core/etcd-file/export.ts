@@ -1,4 +1,4 @@
-/** Writes a store as etcd's database, in slices. Sessions, tokens and the quota have no place in it. */
+/** Writes a store as etcd's database, in slices. Sessions, tokens and the quota of the whole store have no place in it. */
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { utf8Encode } from "../../base/utf8.ts";
 import type { HistoryImage } from "../kv/kv-store.ts";
@@ -10,9 +10,11 @@ import {
   BUCKETS,
   type BucketName,
   COMPACTION_MARKS,
+  QUOTAS_BUCKET,
   VersionItem,
   writeLease,
   writeNumber,
+  writeQuota,
   writeRole,
   writeStamp,
   writeUser,
@@ -46,8 +48,10 @@ function bucketsOf(image: HistoryImage): Buckets {
     key: historyOf(image),
     lease: entriesOf(image.leases(), writeLease),
     meta: [meta.map(itemOf)],
+    [QUOTAS_BUCKET]: entriesOf(users.quotas, writeQuota),
   };
-  return BUCKETS.map((name) => [name, filled[name] ?? []]);
+  const names: readonly BucketName[] = users.quotas.length > 0 ? [...BUCKETS, QUOTAS_BUCKET] : BUCKETS;
+  return names.map((name) => [name, filled[name] ?? []]);
 }
 
 function* entriesOf<T>(items: Iterable<T | undefined>, write: (item: T) => Entry): Entries {

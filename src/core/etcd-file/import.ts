@@ -1,14 +1,13 @@
 /**
- * Makes a store from etcd's database: keys with their history, leases, users and roles. The result depends on the file alone, so members
+ * Makes a store from etcd's database: keys with their history, leases, users, roles and quotas. The result depends on the file alone, so members
  * that read the same file get the same state hash. Throws MalformedBytes or EtcdFileRefused.
  */
 import { byteString, MalformedBytes } from "../../base/bytes.ts";
 import { crc32 } from "../../base/native.ts";
 import { formatBytes } from "../../base/quantities.ts";
 import { listingProblem } from "../kv/auth/listing.ts";
-import type { UserListing } from "../kv/auth/model.ts";
-import type { KvStore } from "../kv/kv-store.ts";
-import { KEY_BYTES_MAX, LEASES_MAX, VALUE_BYTES_MAX } from "../kv/limits.ts";
+import type { Access, KvStore } from "../kv/kv-store.ts";
+import { KEY_BYTES_MAX, LEASES_MAX, PREFIX_QUOTAS_MAX, VALUE_BYTES_MAX } from "../kv/limits.ts";
 import { EMPTY_REVISION, type Pair } from "../kv/model.ts";
 import type { HistoryLoad } from "../kv/snapshot/history-load.ts";
 import { Store } from "../kv/store.ts";
@@ -23,9 +22,11 @@ import {
   type BucketName,
   COMPACTION_MARKS,
   EtcdFileRefused,
+  QUOTAS_BUCKET,
   readAlarm,
   readLease,
   readNumber,
+  readQuota,
   readRole,
   readStamp,
   readUser,
@@ -106,7 +107,7 @@ export async function readDatabase(bolt: BoltReader, load: Load, options: Import
   const { lastRevision, lastWrite, missingRevision } = await loadHistory(bolt, load, { ...options, mark });
   const users = await usersOf(bolt);
   const version = byteString(meta.get(STORAGE_VERSION) ?? new Uint8Array());
-  const foreign = bolt.bucketNames.filter((name) => !BUCKETS.some((known) => known === name));
+  const foreign = bolt.bucketNames.filter((name) => name !== QUOTAS_BUCKET && !BUCKETS.some((known) => known === name));
   const warnings = [
     alarms.includes("corrupt") &&
       "etcd had raised its alarm CORRUPT, so its members disagreed. Make sure that this file is from one that was right.",
@@ -215,7 +216,7 @@ function checkSize(pair: Pair): Pair {
   return pair;
 }
 
-async function usersOf(bolt: BoltReader): Promise<UserListing> {
+async function usersOf(bolt: BoltReader): Promise<Access> {
   const auth = new Map(await listOf(bolt, "auth", named));
   const revision = auth.get(AUTH_REVISION);
   const listing = {
@@ -223,8 +224,9 @@ async function usersOf(bolt: BoltReader): Promise<UserListing> {
     revision: revision === undefined ? 0 : readNumber(revision),
     users: await listOf(bolt, "authUsers", readUser),
     roles: await listOf(bolt, "authRoles", readRole),
+    quotas: await listOf(bolt, QUOTAS_BUCKET, readQuota),
   };
-  const problem = listingProblem(listing);
+  const problem = listing.quotas.length > PREFIX_QUOTAS_MAX ? `it has more than ${PREFIX_QUOTAS_MAX} quotas` : listingProblem(listing);
   if (problem !== undefined) {
     throw new MalformedBytes(problem);
   }

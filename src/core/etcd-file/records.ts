@@ -7,8 +7,8 @@ import { FENCE_ID } from "../../base/fence.ts";
 import type { FieldWriter } from "../../base/field-writer.ts";
 import { utf8Decode, utf8Encode } from "../../base/utf8.ts";
 import type { Account, Permission, Role } from "../kv/auth/model.ts";
-import type { PortableLease } from "../kv/kv-store.ts";
-import { LEASE_TTL_SECONDS_MAX } from "../kv/limits.ts";
+import type { PortableLease, QuotaLimit } from "../kv/kv-store.ts";
+import { LEASE_TTL_SECONDS_MAX, PREFIX_BYTES_MAX } from "../kv/limits.ts";
 import { EMPTY_REVISION, leaseId, newFound, type Pair, type PairList, revision } from "../kv/model.ts";
 import { pairBytes, writePairFields } from "../kv/pair-fields.ts";
 import type { Entry } from "./bolt-format.ts";
@@ -29,7 +29,9 @@ export const BUCKETS = [
   "members_removed",
   "meta",
 ] as const;
-export type BucketName = (typeof BUCKETS)[number];
+/** Synod's own bucket, which sorts after those. A file has it only if there are quotas of prefixes. etcd carries it along unread. */
+export const QUOTAS_BUCKET = "synodQuotas";
+export type BucketName = (typeof BUCKETS)[number] | typeof QUOTAS_BUCKET;
 
 /** Keys of the bucket `meta`, in ascending order: the last compaction that was finished, and the last that was begun. */
 export const COMPACTION_MARKS = ["finishedCompactRev", "scheduledCompactRev"] as const;
@@ -195,6 +197,17 @@ function readPermission(bytes: Uint8Array): Permission {
   const fields = new Fields(bytes);
   const type = PERMISSION_TYPES[fields.upTo(1, PERMISSION_TYPES.length - 1, "the type of a permission")] as Permission["type"];
   return { type, key: Uint8Array.from(fields.bytes(2)), rangeEnd: Uint8Array.from(fields.bytes(3)) };
+}
+
+export function writeQuota({ prefix, limitBytes }: QuotaLimit): Entry {
+  return { key: prefix, value: encodeFields([limitBytes]) };
+}
+
+export function readQuota({ key, value }: Entry): QuotaLimit {
+  if (key.length === 0 || key.length > PREFIX_BYTES_MAX) {
+    throw new MalformedBytes(`a quota's prefix has ${key.length} bytes`);
+  }
+  return { prefix: Uint8Array.from(key), limitBytes: new Fields(value).upTo(1, Number.MAX_SAFE_INTEGER, "a quota") };
 }
 
 export function readAlarm({ key }: Entry): "fence" | "corrupt" | "other" {

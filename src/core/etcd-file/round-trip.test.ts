@@ -105,6 +105,25 @@ test("a store comes back as it was when its export began", async () => {
   }
 });
 
+test("quotas come back with their use, and only a file that has some has their bucket", async () => {
+  const prng = seedPrng(SEED);
+  const store = randomStore(prng);
+  assert.equal((await openBolt(fileOf(store))).bucketNames.at(-1), "meta");
+  for (let i = 0; i < 600; i++) {
+    put(store, `t/${i % 7}/${nextInt(prng, 0, 99)}`, "v".repeat(i));
+    run(store, { kind: "deleteRange", key: bytes(`t/${i % 7}/${nextInt(prng, 0, 99)}`) });
+  }
+  for (let i = 0; i < 600; i++) {
+    runAs(store, OPERATOR, { kind: "setPrefixQuota", prefix: bytes(`t/${i || ""}`), limitBytes: i === 1 ? Number.MAX_SAFE_INTEGER : i });
+  }
+  const { store: back, warnings } = await importOf(fileOf(store));
+  assert.ok(store.quotas.get(bytes("t/"))?.usedBytes);
+  assert.deepEqual([back.quotas.all, warnings], [store.quotas.all, []]);
+  assert.deepEqual(restoreFrom(chunksOf(back.openReadView())).quotas.all, store.quotas.all);
+  const tooLong = boltOf({ key: [], meta: [], synodQuotas: [{ key: new Uint8Array(513), value: EMPTY_BYTES }] });
+  await assert.rejects(importOf(tooLong), /a quota's prefix has 513 bytes/);
+});
+
 test("a file has each version as `writeVersion` encodes it", async () => {
   for (let seed = SEED; seed < SEED + SEEDS; seed++) {
     const store = randomStore(seedPrng(seed));

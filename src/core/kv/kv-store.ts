@@ -101,6 +101,11 @@ export interface ReadView {
   close(): void;
 }
 
+export type QuotaLimit = Pick<PrefixQuota, "prefix" | "limitBytes">;
+
+/** All that the auth revision counts: users, roles, and the quotas of prefixes in ascending order. */
+export type Access = UserListing & { readonly quotas: readonly QuotaLimit[] };
+
 /**
  * What another system can take over, as it was when the image was opened. It holds a pin: close it.
  * Walks can be repeated, one at a time. They yield undefined where they have worked for about a millisecond without a result.
@@ -109,7 +114,7 @@ export interface HistoryImage {
   readonly pin: Pin;
   readonly revision: Revision;
   readonly compactedRevision: Revision;
-  readonly users: UserListing;
+  readonly users: Access;
   /** All retained versions by their revisions. A deletion has version 0. Key and value are the store's own bytes. */
   versions(): Iterable<Pair | undefined>;
   /** The same without an object for each. A list is a slice of work, may be empty, and is valid until the next. */
@@ -330,10 +335,10 @@ export interface KvStore {
   /** Users, roles and tokens; `auth/rights.ts` decides by them. */
   readonly auth: Auth;
   /**
-   * Gives users to a store that never had any, and that no server runs yet. `listingProblem` must find nothing.
+   * Gives users and quotas to a store that never had any, and that no server runs yet. `listingProblem` must find nothing.
    * Its snapshots then need a level that has users.
    */
-  loadUsers(listing: UserListing): void;
+  loadUsers(listing: UserListing & Partial<Access>): void;
 
   /** The lowest revision to compact to so that at most `historyBytes` remain. */
   revisionLeaving(historyBytes: number): number;

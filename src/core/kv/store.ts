@@ -31,6 +31,7 @@ import { ALL_KEYS, keysWithin } from "./auth/ranges.ts";
 import { checkOwner, checkRange as checkRight, isProofStale, mayReadReply } from "./auth/rights.ts";
 import { type KvError, kvError } from "./error.ts";
 import type {
+  Access,
   HistoryImage,
   HistoryReader,
   KeyVersion,
@@ -353,8 +354,11 @@ export class Store implements KvStore {
     return this.context.auth;
   }
 
-  loadUsers(listing: UserListing): void {
+  loadUsers(listing: UserListing & Partial<Access>): void {
     loadUsers(this.context.auth, listing);
+    for (const { prefix, limitBytes } of listing.quotas ?? []) {
+      this.mvcc.quotas.set(prefix, limitBytes);
+    }
   }
 
   revisionLeaving(historyBytes: number): number {

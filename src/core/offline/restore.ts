@@ -3,9 +3,9 @@
  * the request's `revisions`, never on this machine: the founders compare its fingerprint.
  */
 import type { Hash64 } from "../../base/hash64.ts";
-import { LEVEL_SERVING } from "../../base/levels.ts";
+import { LEVEL_PREFIX_QUOTAS, LEVEL_SERVING } from "../../base/levels.ts";
 import { foundersConfiguration, jumpingFingerprint } from "../../paxos/membership/restored.ts";
-import type { RosterEntry } from "../../paxos/terms/configuration.ts";
+import { atLevel, type RosterEntry } from "../../paxos/terms/configuration.ts";
 import { address as addressOf, slot } from "../../paxos/terms/ids.ts";
 import type { KvStore } from "../kv/kv-store.ts";
 import { takeOrigin } from "../server/lifecycle/origin.ts";
@@ -113,8 +113,10 @@ async function writeDisk(request: RestoreRequest, backup: OpenedBackup, jumps: b
   const founders = (members ?? [address]).map(addressOf);
   const state = { index: slot(store.appliedSlot), stateHash: store.stateHash() };
   const chain = restoredChain(state, store.revision, jumps);
+  // The lowest level whose releases can read the state. No older one can be a founder, so the cluster gets at least this level.
+  const level = store.quotas.all.length > 0 ? LEVEL_PREFIX_QUOTAS : LEVEL_SERVING;
   await createDirectory({ ...tools, directory }, async (disk) => {
-    const configuration = foundersConfiguration(founders, addressOf(address), disk.diskId, members !== undefined);
+    const configuration = atLevel(foundersConfiguration(founders, addressOf(address), disk.diskId, members !== undefined), level);
     const chunks = reported(chunksOfBackup(tools.fileSystem, file, backup), store, tools);
     const meta = await copySnapshot(disk, { ...state, chain, configuration }, chunks);
     return [

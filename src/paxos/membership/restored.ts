@@ -20,7 +20,7 @@ const ALONE = { label: { name: "", clientAddress: "" } };
 
 /**
  * The configuration in a restored snapshot: the addresses of the founders, and the one disk that is known. No ballot is held under it.
- * The cluster's level is that of the Genesis that follows. The snapshot bears the lowest level whose releases can read its state.
+ * The cluster's level is that of the Genesis that follows. The restore raises the snapshot's level if its state needs a higher one.
  */
 export function foundersConfiguration(list: readonly Address[], own: Address, diskId: DiskId, isListed = false): Configuration {
   const first = genesisConfiguration(list.map((address) => ({ address, diskId })));

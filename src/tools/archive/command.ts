@@ -83,7 +83,7 @@ one before plus the log, and compares all keys. The status is 6 if anything is w
       ...POINT_FLAGS,
       ...IDENTITY_FLAG,
       "--allow-no-auth": "write the file even if authentication was on, and no base has its users",
-      "--allow-old-users": "write the file even if it lacks changes of users or roles",
+      "--allow-old-users": "write the file even if it lacks changes of users, roles or quotas",
     },
     formats: FORMATS,
     notes: `Without --at or --rev it takes the newest revision. It unpacks a base in TMPDIR, and holds the live keys in memory.\n${TIME_HELP}`,

@@ -12,6 +12,7 @@ import { pipeFor } from "../../terminal/output/pipe.ts";
 import { note } from "../../terminal/output/print.ts";
 import { progressLine } from "../../terminal/output/progress.ts";
 import { checkNewFile, interruptionFor, save } from "../../terminal/output/save.ts";
+import { andQuotas, noteQuotasInFile } from "../backup/quotas.ts";
 import type { Job } from "../frame/command.ts";
 import { openFor, pointFor } from "./open.ts";
 
@@ -39,10 +40,13 @@ export async function runExtract(job: Job): Promise<void> {
     );
   }
   if (chosen.match === "older" && chosen.users.isEnabled && !isSet(flags, "allowOldUsers")) {
-    throw new CliError(`users or roles changed after ${isoTime(chosen.savedMs)}, and no base has that: revoked access would return`, {
-      exitCode: EXIT.io,
-      hint: "--allow-old-users\nand repeat those changes before clients reach the restored cluster\nan archiver that still runs saves such a base when you stop it",
-    });
+    throw new CliError(
+      `users, roles or quotas changed after ${isoTime(chosen.savedMs)}, and no base has that: revoked access or old limits would return`,
+      {
+        exitCode: EXIT.io,
+        hint: "--allow-old-users\nand repeat those changes before clients reach the restored cluster\nan archiver that still runs saves such a base when you stop it",
+      },
+    );
   }
   const doubt = describeUsers(chosen);
   if (doubt !== undefined) {
@@ -55,8 +59,9 @@ export async function runExtract(job: Job): Promise<void> {
   }
   store.loadUsers(chosen.users);
   await save(to, snapshotOf(store, progressLine("Writing")), { existing: "keep", signal: interruptionFor(to) });
+  noteQuotasInFile(chosen.users.quotas.length);
   const [keys, leases, users] = [store.stats().keys, store.leases.size, chosen.users.users.length];
-  const content = `${counted(keys, "key")}, ${counted(leases, "lease")}, ${counted(users, "user")}`;
+  const content = `${counted(keys, "key")}, ${counted(leases, "lease")}, ${counted(users, "user")}${andQuotas(store)}`;
   if (typeof to !== "string") {
     note(`${describePoint(point)}\n${to.name}: ${content}.`);
     return;

@@ -10,6 +10,7 @@ import { print, warn } from "../../terminal/output/print.ts";
 import { progressLine } from "../../terminal/output/progress.ts";
 import { interruption } from "../../terminal/signals.ts";
 import { inputPath, reading } from "../backup/input.ts";
+import { andQuotas } from "../backup/quotas.ts";
 import type { Job } from "../frame/command.ts";
 import { checkMembers, memberOf } from "./member.ts";
 import { bumpOf } from "./target.ts";
@@ -32,7 +33,7 @@ export async function runRestore({ args: [file = ""], flags }: Job): Promise<voi
 export async function restoreAndReport(request: RestoreRequest, next: string): Promise<void> {
   const watching = { ...reading(), onWritten: progressLine("Writing"), catchSignals: interruption };
   const { store, fingerprint, outlook, warnings } = await restoreDataDirectory(request, watching);
-  const made = `Made ${request.directory}: snapshot ${fingerprint}, revision ${store.revision}, ${counted(store.stats().keys, "key")}.`;
+  const made = `Made ${request.directory}: snapshot ${fingerprint}, revision ${store.revision}, ${counted(store.stats().keys, "key")}${andQuotas(store)}.`;
   await print([made, next, outlook]);
   warnings.forEach(warn);
 }

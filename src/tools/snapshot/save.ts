@@ -8,6 +8,7 @@ import { isSet } from "../../terminal/flags.ts";
 import { pipeFor } from "../../terminal/output/pipe.ts";
 import { note, print } from "../../terminal/output/print.ts";
 import { interruptionFor, save } from "../../terminal/output/save.ts";
+import { noteQuotasInFile } from "../backup/quotas.ts";
 import { missing } from "../endpoint.ts";
 import type { Command, Group, StoreJob } from "../frame/command.ts";
 
@@ -41,6 +42,10 @@ async function runSave(job: StoreJob): Promise<void> {
   } else {
     note(`Snapshot written to ${to.name}`);
   }
+  const { listQuotas } = await import("../../connect/quotas.ts");
+  // The file is saved, whatever becomes of this call.
+  const listed = await listQuotas(job.caller).catch(() => undefined);
+  noteQuotasInFile(listed?.quotas.length ?? 0);
 }
 
 async function* blobsFor({ caller, flags, connection }: StoreJob, signal?: AbortSignal): AsyncGenerator<Uint8Array> {

@@ -398,7 +398,10 @@ const CASES: Record<string, (stage: Stage, servers: Servers) => Promise<void>> =
     await client.call(Auth.method.roleAdd, { name: "late" });
     await stage.put("after the role");
     await archiver.caughtUp();
-    assert.match((await extract()).stderr, /Users and roles are as of .*, and older than the keys.* Authentication is off in this file/);
+    assert.match(
+      (await extract()).stderr,
+      /Users, roles and quotas are as of .*, and older than the keys.* Authentication is off in this file/,
+    );
     assert.equal(await archiver.end("SIGTERM"), 0, archiver.log);
     assert.equal((await extract()).stderr, "");
     assert.deepEqual(

@@ -54,7 +54,7 @@ export function openHistoryImage(mvcc: Mvcc, auth: Auth, isFenced: boolean): His
     pin,
     revision: revision(mvcc.visibleRevision),
     compactedRevision: revision(compactedRevision),
-    users: listUsers(auth),
+    users: { ...listUsers(auth), quotas: mvcc.quotas.all.map(({ prefix, limitBytes }) => ({ prefix, limitBytes })) },
     slices,
     *versions(): Paced<Pair> {
       for (const list of slices()) {
