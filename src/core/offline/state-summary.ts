@@ -6,8 +6,7 @@ import { encodeFields } from "../etcd-file/fields.ts";
 import { type Load, readDatabase } from "../etcd-file/import.ts";
 import { KeyTable, type Words } from "../etcd-file/key-table.ts";
 import { writeRole, writeUser } from "../etcd-file/records.ts";
-import type { UserListing } from "../kv/auth/model.ts";
-import type { KvStore } from "../kv/kv-store.ts";
+import type { Access, KvStore } from "../kv/kv-store.ts";
 import { isLogoutId } from "../kv/leases/logout-leases.ts";
 import type { LeaseId, Pair } from "../kv/model.ts";
 import type { FileSystem } from "../ports/file.ts";
@@ -19,6 +18,7 @@ export type Summary = {
   readonly authRevision: number;
   readonly keyCount: number;
   readonly userCount: number;
+  readonly quotaCount: number;
   readonly keys: string;
   readonly leases: string;
   readonly users: string;
@@ -90,13 +90,14 @@ class Tally implements Load {
     this.keySum.add(this.keys.replace(key, hash), -1);
   }
 
-  finish({ revision, users }: { readonly revision: number; readonly users: UserListing }): Summary {
+  finish({ revision, users }: { readonly revision: number; readonly users: Access }): Summary {
     const accounts = [...users.users.map(writeUser), ...users.roles.map(writeRole)].map(({ value }) => hashBytes(value));
     return {
       revision,
       authRevision: users.revision,
       keyCount: this.keySum.count,
       userCount: users.users.length,
+      quotaCount: users.quotas.length,
       keys: this.keySum.text(),
       leases: this.leaseSum.text(),
       users: hashBytes(utf8Encode([users.isEnabled, ...accounts.sort()].join())),

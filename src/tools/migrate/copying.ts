@@ -90,7 +90,7 @@ async function checkRunning(task: Task): Promise<readonly string[]> {
   }
   const { record } = task.move;
   if (record?.to === to.name && record.checked.own.users !== checked.own.users) {
-    warn("users or roles have changed since the last check. If the store was fenced in between, review them.");
+    warn("users, roles or quotas have changed since the last check. If the store was fenced in between, review them.");
   }
   task.move.orNext().save({ to: to.name, checked, plan: planOf(member, task.accepted) });
   await setMark(caller, roster, sharedText(start, checked));
@@ -232,5 +232,8 @@ function sharedText({ shared }: StartCheck, { made }: Converted): string {
 
 /** A fenced etcd 3.4 or 3.5 lets anybody change its users. */
 function usersChanged(task: Task): Error {
-  return refusal("users or roles have changed since the check", `${liftCommand(task)}\nthen review them, and check every member again`);
+  return refusal(
+    "users, roles or quotas have changed since the check",
+    `${liftCommand(task)}\nthen review them, and check every member again`,
+  );
 }

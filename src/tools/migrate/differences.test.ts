@@ -168,6 +168,16 @@ test("a row above finds each difference of the settings", () => {
   const found = ROWS.flatMap(([, there, back = ""]) => `${there} ${back}`.split(" "));
   assert.deepEqual(
     DIFFERENCE_NAMES.filter((name) => !found.includes(name)),
-    ["running-server", "unknown-settings", "history", "etcd-release", "etcd-start", "etcd-access", "lost-quorum", "later-writes"],
+    [
+      "running-server",
+      "unknown-settings",
+      "history",
+      "prefix-quotas",
+      "etcd-release",
+      "etcd-start",
+      "etcd-access",
+      "lost-quorum",
+      "later-writes",
+    ],
   );
 });

@@ -137,6 +137,7 @@ const FINDINGS = [
   "running-server",
   "unknown-settings",
   "history",
+  "prefix-quotas",
   "etcd-release",
   "etcd-start",
   "etcd-access",

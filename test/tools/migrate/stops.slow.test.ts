@@ -21,6 +21,25 @@ async function killAtEach(machine: Machine, command: string, after = async (): P
   }
 }
 
+test("quotas must be accepted on the way to etcd, and again on the way back, where they return", { skip }, async () => {
+  await using site = await Site.create({ size: 1 });
+  const one = site.at(0);
+  await site.start("Synod");
+  await one.run("etcdctl put a/1 v; synod quota set a/ 100");
+  for (const [to, fate] of [
+    ["etcd", /prefix-quotas: etcd would ignore the 1 quota /],
+    ["Synod", /prefix-quotas: Synod would enforce again/],
+  ] as const) {
+    await one.refuses(commandOf("check", to), fate);
+    await one.run(`${commandOf("check", to, "--accept prefix-quotas")}; ${commandOf("copy", to)}`);
+    await site.stop();
+    await one.run(commandOf("switch", to));
+    await site.start(to);
+    await one.run(commandOf("verify", to));
+    await (to === "etcd" ? one.run("etcdctl put a/2 v") : one.refuses("etcdctl put a/3 v", /database space exceeded/));
+  }
+});
+
 for (const to of KINDS) {
   const from = to === "etcd" ? "Synod" : "etcd";
 
@@ -58,7 +77,7 @@ for (const to of KINDS) {
     };
     await site.start(from);
     await one.run(`${commandOf("check", to)}; synod fence; etcdctl user add eve:1`);
-    await one.refuses(commandOf("copy", to), /users or roles have changed since the check/);
+    await one.refuses(commandOf("copy", to), /users, roles or quotas have changed since the check/);
     await site.stop();
     await one.refuses(commandOf("switch", to), /has no copy/);
     await again();
