@@ -19,7 +19,7 @@ export type QuotaList = { readonly quotas: readonly PrefixQuota[]; readonly mayB
  * The quotas that apply to any key below `prefix`, as far as the caller may read their keys, in the order of their prefixes.
  * Undefined if the server knows no quotas, as etcd.
  */
-export async function listQuotas(caller: Caller, prefix: Uint8Array = EMPTY_BYTES): Promise<QuotaList | undefined> {
+export async function listQuotas(caller: Pick<Caller, "read">, prefix: Uint8Array = EMPTY_BYTES): Promise<QuotaList | undefined> {
   const quotas: PrefixQuota[] = [];
   let mayBeOld = false;
   let from: Uint8Array = EMPTY_BYTES;

@@ -1,8 +1,10 @@
 /** The comparisons of an exact mirror's two stores. Each throws its stop. */
 import { FENCE_ID } from "../base/fence.ts";
+import { counted } from "../base/quantities.ts";
 import { hasCode } from "../client/checks.ts";
 import { KV } from "../client/wire/etcd.ts";
 import { FIRST_KEY, idOf } from "../client/wire/keys.ts";
+import { listQuotas } from "../connect/quotas.ts";
 import { ALARM_TYPES, Roles, Upkeep, Users } from "../connect/wire.ts";
 import { UNKNOWN_USERS } from "../follow/cluster.ts";
 import { printable, textOf } from "../terminal/output/text.ts";
@@ -65,7 +67,7 @@ export async function compareKeys(mirror: Mirror, revision: number, isPaced: boo
   return keys;
 }
 
-/** Returns a check that the users of both stores are still those of now. No call tells a password's hash, so none can be copied. */
+/** Returns a check that the users and quotas of both stores are still those of now. No call tells a password's hash, so none can be copied. */
 export async function pinUsers({ source, target, note }: Mirror): Promise<(side: Side) => Promise<void>> {
   const versionOf = async (side: Side): Promise<number> => (await side.atOneServer((server) => server.users())).version;
   const pinned = { source: await versionOf(source), target: await versionOf(target) };
@@ -73,14 +75,24 @@ export async function pinUsers({ source, target, note }: Mirror): Promise<(side:
   if (!isKnown) {
     note("Warning: etcd 3.4 does not tell whether users or roles have changed. Change none between the snapshot and the switch.");
   }
-  if ((isKnown && pinned.source !== pinned.target) || (await rightsOf(source)) !== (await rightsOf(target))) {
-    throw stop("users-changed", "the target has other users or roles than the source");
+  const [ours = [], theirs] = await Promise.all([quotasOf(source), quotasOf(target)]);
+  const hasOtherQuotas = theirs !== undefined && ours.join() !== theirs.join();
+  if ((isKnown && pinned.source !== pinned.target) || hasOtherQuotas || (await rightsOf(source)) !== (await rightsOf(target))) {
+    throw stop("users-changed", "the target has other users, roles or quotas than the source");
+  }
+  if (theirs === undefined && ours.length > 0) {
+    note(`Warning: the target knows no quotas of prefixes, and ignores the ${counted(ours.length, "quota")} of the source.`);
   }
   return async (side) => {
     if ((await versionOf(side)) !== pinned[side.name]) {
-      throw stop("users-changed", `the users or roles of the ${side.name} have changed`);
+      throw stop("users-changed", `the users, roles or quotas of the ${side.name} have changed`);
     }
   };
+}
+
+/** Each prefix with its limit. Undefined for a store that knows no quotas. */
+async function quotasOf(side: Side): Promise<readonly string[] | undefined> {
+  return (await side.insist(listQuotas))?.quotas.map(({ prefix, limitBytes }) => `${prefix.toHex()} ${limitBytes}`);
 }
 
 /** All users with their roles, and all roles with their permissions. Equal counts of changes do not make those equal. */

@@ -2,6 +2,7 @@
 import { readTxnRequest } from "../../../src/api/etcd/kv/kv-requests.ts";
 import { FENCE_ID } from "../../../src/base/fence.ts";
 import { FieldReader } from "../../../src/base/field-reader.ts";
+import { StoreError } from "../../../src/client/error.ts";
 import { errorText } from "../../../src/core/kv/error.ts";
 import { leaseId, type OperationResult, type TxnResult } from "../../../src/core/kv/model.ts";
 import { checkTxn } from "../../../src/core/kv/operations/txn-check.ts";
@@ -67,6 +68,9 @@ export const ANSWERS: Readonly<Record<string, Answer>> = {
   UserList: ({ store }) => ({ users: store.userNames }),
   UserGet: () => ({}),
   RoleList: () => ({}),
+  List() {
+    throw new StoreError("unknown service synod.Quotas", { code: "unsupported" });
+  },
 };
 
 /** A member answers these without a quorum. */

@@ -8,7 +8,8 @@ import { leaseId } from "../../../src/core/kv/model.ts";
 import { Store as StateMachine } from "../../../src/core/kv/store.ts";
 import { REMEDIES } from "../../../src/mirror/stops.ts";
 import { etcdWithAllChecks, isRecent, LACKS_ETCD } from "../../support/etcd.ts";
-import { runProgram } from "../../support/processes.ts";
+import { runProgram, SYNOD } from "../../support/processes.ts";
+import { runTool } from "../../support/snapshots.ts";
 import type { Kind } from "../../support/stores.ts";
 import { until } from "../../support/wait.ts";
 import { Run } from "./run.ts";
@@ -22,7 +23,27 @@ async function following(source: Store, target: Store): Promise<Run> {
   return run;
 }
 
+function limit({ servers }: Store, bytes: string): Promise<string> {
+  return runTool([SYNOD, "quota", "set", "a/", bytes, "--endpoints", servers.endpoint(0)]);
+}
+
 describe("the exact mirror stops", { skip: LACKS_ETCD, concurrency: 3 }, () => {
+  test("at other quotas, and at a change of one, and goes on once both stores have the same", () =>
+    withStores(["Synod", "Synod"], {}, async (source, target) => {
+      await limit(source, "100");
+      await limit(target, "200");
+      await new Run(source, target).ends("users-changed", /other users, roles or quotas/);
+      await Promise.all([limit(source, "150"), limit(target, "150")]);
+      await source.put("a/1");
+      await using run = await following(source, target);
+      await limit(source, "999");
+      await run.ends("users-changed", /quotas of the source have changed/);
+      await source.put("a/2");
+      await limit(target, "999");
+      await (await following(source, target)).stop();
+      await assertIdentical(source, target);
+    }));
+
   for (const kinds of DIRECTIONS) {
     const way = kinds.join(" to ");
 
