@@ -186,11 +186,18 @@ async function carryOut({ changes, writes, deletions, revision }: Plan, caller: 
   const count = writes + deletions;
   let done = 0;
   const stopped = (): string => `the import stopped after ${done} of ${counted(count, "key")}`;
+  // A server's "nothing was written" speaks only of the last transaction.
+  const noteDone = (error: unknown): never => {
+    if (done > 0) {
+      note(`At least ${done} of ${counted(count, "key")} changed. To go on, run the same command again.`);
+    }
+    throw error;
+  };
   // A deletion sends its key a second time, in its guard.
   const sizeOf = ({ key, after }: Change): number => Buffer.byteLength(key) + Buffer.byteLength(after ?? key);
   for (const batch of batchesOf(changes, sizeOf)) {
     const compare = batch.filter(({ after }) => after === undefined).map(({ key }) => notWrittenAfter({ key: bytesOf(key) }, revision));
-    const { succeeded } = await caller.write(blindTxn, { compare, success: batch.map((change) => requestFor(change)) });
+    const { succeeded } = await caller.write(blindTxn, { compare, success: batch.map((change) => requestFor(change)) }).catch(noteDone);
     if (!succeeded) {
       const hint = "the same with --dry-run\nshows what is left to do; a key that a program writes belongs in another folder";
       throw refusal(`${stopped()}, because another client has written a key that was to be deleted`, hint);
