@@ -32,6 +32,7 @@ useDefaultTimeouts();
 
 /** Snapshots are frequent and no log is kept, so a server that was away needs one. */
 const SETTINGS = { snapshot_every_slots: 20, keep_slots: 0, keep_bytes: 0, segment_bytes: "4MiB" };
+const PATIENT = "--command-timeout=60s";
 const LONG_LEASE = { ID: "7", TTL: 3600 };
 
 /** Asks about the long lease, until a server answers. */
@@ -53,6 +54,22 @@ async function checkBackups(release: Release, cluster: Cluster, at: Record<Build
   assert.match(await succeeds(synod(["backup", byNew, ...from("old")])), /verified/);
   await succeeds(runBy(release, "backup", byOld, ...from("new")));
   assert.match(await succeeds(runBy(release, "restore", byOld, "--to", `${byOld}.d`, "--address", "127.0.0.1:9000")), /: whole/);
+}
+
+async function refusesQuota(cluster: Cluster, indices: readonly number[]): Promise<void> {
+  for (const index of indices) {
+    const { status, stderr } = await synod(["quota", "set", "full/", "0", "--endpoints", cluster.server(index).clientAddress, PATIENT]);
+    assert.match(stderr, /synod upgrade finish/);
+    assert.notEqual(status, 0);
+  }
+}
+
+/** The release knows no quotas. It must take a full prefix for a full store, and not try again until its time is up. */
+async function checkFullPrefix(release: Release, cluster: Cluster): Promise<void> {
+  await succeeds(run(cluster, "quota", "set", "full/", "0"));
+  const { status, stderr } = await runBy(release, "put", "full/a", "1", "--endpoints", cluster.endpoints.join(), "--command-timeout=1h");
+  assert.match(stderr, /The prefix "full\/" is full/);
+  assert.notEqual(status, 0);
 }
 
 async function upgradeFrom(release: Release, { cluster, start }: Mixed, t: TestContext): Promise<void> {
@@ -79,6 +96,7 @@ async function upgradeFrom(release: Release, { cluster, start }: Mixed, t: TestC
     await coordinate(0);
     assert.equal(await askLease(cluster, "keepalive"), LONG_LEASE.TTL);
     await coordinate(1);
+    await refusesQuota(cluster, [0, 1]);
     await checkBackups(release, cluster, { new: 0, old: 1 });
     assert.ok(statSync(join(cluster.server(0).dataDir, "member")).isFile(), "the release starts beside the file that keeps etcd out");
     await restart(1, "new");
@@ -86,6 +104,7 @@ async function upgradeFrom(release: Release, { cluster, start }: Mixed, t: TestC
     const advice = new RegExp(`to reach level ${LEVEL_MAX}, run \\S*synod upgrade finish`);
     await until("the advice to finish", async () => advice.test((await run(cluster, "status")).stdout) || null);
     assert.deepEqual(new Set(formatsOf(cluster)), new Set([release.format]));
+    await refusesQuota(cluster, [0, 1, 2]);
     await restart(2, "old"); // its snapshot comes from the checkout
     await restart(1, "old");
     await restart(0, "old");
@@ -113,6 +132,7 @@ async function finishFrom(release: Release, { cluster, start }: Mixed, t: TestCo
     await until("the upgrade to be finished", async () => (await run(cluster, "upgrade", "finish")).status === 0 || null);
     await writes();
     assert.deepEqual(new Set(formatsOf(cluster)), new Set([formatOf(LEVEL_MAX)]));
+    await checkFullPrefix(release, cluster);
     await cluster.server(2).stop();
     start(2, "old");
     await until("the release to refuse the directory", () => cluster.server(2).log.includes(`in format ${formatOf(LEVEL_MAX)}`) || null);
