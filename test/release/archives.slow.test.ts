@@ -15,7 +15,7 @@ import { Lease } from "../../src/client/wire/etcd.ts";
 import { startServer } from "../../src/main/embedded/index.ts";
 import { freePorts, synod } from "../support/processes.ts";
 import { RELEASES } from "../support/release.ts";
-import { type ArchiveSample, archiveSamplePath, bytesOf, checkUsers, pairsAt, textOf, unpackFile } from "./sample.ts";
+import { type ArchiveSample, archiveSamplePath, bytesOf, checkQuotas, checkUsers, pairsAt, textOf, unpackFile } from "./sample.ts";
 
 const OF_FORMATS = Array.from({ length: FORMAT }, (_, at) => `format-${at + 1}`);
 /** Earlier releases wrote no archives. */
@@ -25,7 +25,7 @@ for (const sample of [...OF_FORMATS, ...OF_RELEASES]) {
   describe(`an archive of ${sample}`, () => {
     const cwd = mkdtempSync(join(tmpdir(), "synod-test-"));
     after(() => rmSync(cwd, { recursive: true, force: true }));
-    const { states, leases } = unpackFile<ArchiveSample>(archiveSamplePath(sample), cwd);
+    const { states, leases, hasQuotas } = unpackFile<ArchiveSample>(archiveSamplePath(sample), cwd);
     const newest = states.at(-1) ?? assert.fail();
     const command = async (line: string, expected = 0): Promise<string> => {
       const { status, stdout, stderr } = await synod(line.split(" "), { cwd });
@@ -90,6 +90,9 @@ for (const sample of [...OF_FORMATS, ...OF_RELEASES]) {
           assert.deepEqual([grantedTtl, keys.length], [ttl, 1]);
         }
         await checkUsers(caller.endpoint);
+        if (hasQuotas === true) {
+          await checkQuotas(caller, newest.pairs);
+        }
       } finally {
         await caller.close();
         await server.stop();

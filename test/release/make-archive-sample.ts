@@ -16,7 +16,7 @@ import { startServer } from "../../src/main/embedded/index.ts";
 import { ending, SYNOD_SCRIPT, spawnProgram } from "../support/processes.ts";
 import { buildOf } from "../support/release.ts";
 import { until } from "../support/wait.ts";
-import { type ArchiveSample, addUsers, archiveSamplePath, bytesOf, packed, pairsAt } from "./sample.ts";
+import { type ArchiveSample, addUsers, archiveSamplePath, beginQuotas, bytesOf, finishQuotas, packed, pairsAt } from "./sample.ts";
 
 const LEASE_SECONDS = 86_400;
 
@@ -75,17 +75,18 @@ async function record(more: readonly string[], work: () => Promise<void>): Promi
 }
 
 await addUsers(server.endpoint);
+await beginQuotas(caller);
 await writeRound("before");
 states.splice(0, states.length - 1);
 await record([], () => writeRound("early"));
 await record(["--base-every", "1s"], async () => {});
-await record([], () => writeRound("late"));
+await record([], () => writeRound("late").then(() => finishQuotas(caller)));
 await caller.close();
 await server.stop();
 
 writeFileSync(join(folder, "identity"), `# Opens only this sample.\n${identity}\n`);
 const path = archiveSamplePath(commit ?? `format-${FORMAT}`);
 mkdirSync(dirname(path), { recursive: true });
-writeFileSync(path, packed({ states, leases } satisfies ArchiveSample, folder), { flag: "wx" });
+writeFileSync(path, packed({ states, leases, hasQuotas: true } satisfies ArchiveSample, folder), { flag: "wx" });
 rmSync(folder, { recursive: true });
 console.log(`${path}: ${states.length} revisions`);

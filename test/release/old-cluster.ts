@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Admin } from "../../src/api/gen/admin_pb.ts";
 import { KeyValueStore } from "../../src/api/gen/keyvaluestore_pb.ts";
+import { LEVEL_PREFIX_QUOTAS } from "../../src/base/levels.ts";
 import { Caller } from "../../src/client/calls/caller.ts";
 import { hasCode } from "../../src/client/checks.ts";
 import { KV, Lease } from "../../src/client/wire/etcd.ts";
@@ -11,7 +12,7 @@ import { LEASE_TIMING } from "../../src/core/kv/leases/beats.ts";
 import { ending, runProgram, spawnProgram } from "../support/processes.ts";
 import { textFormat } from "../support/server-process.ts";
 import { until } from "../support/wait.ts";
-import { addUsers, BURST, bytesOf, SESSION_WRITE, SMALL, textOf, type Write, type Written } from "./sample.ts";
+import { addUsers, BURST, beginQuotas, bytesOf, finishQuotas, SESSION_WRITE, SMALL, textOf, type Write, type Written } from "./sample.ts";
 
 export const SNAPSHOT_SLOTS = 30;
 const LEVEL_WITH_USERS = 10;
@@ -121,6 +122,10 @@ export async function populate(cluster: Pick<OldCluster, "caller" | "status" | "
   if (hasUsers) {
     await addUsers(caller.endpoint);
   }
+  const hasQuotas = level >= LEVEL_PREFIX_QUOTAS;
+  if (hasQuotas) {
+    await beginQuotas(caller);
+  }
   const awaitBeats = (count: number) => sleep(hasBeats ? (count * LEASE_TIMING.beatSeconds + 3) * 1000 : 0);
   await awaitBeats(2);
   const revisionFirst = writes[2]?.revision ?? 0;
@@ -130,6 +135,9 @@ export async function populate(cluster: Pick<OldCluster, "caller" | "status" | "
   }
   await until("a snapshot", async () => ((await cluster.status()).snapshotSlot > 0n ? true : null));
   await round("late");
+  if (hasQuotas) {
+    await finishQuotas(caller);
+  }
   await awaitBeats(1);
   if (hasBeats) {
     const body = JSON.stringify({ ID: leases.at(-1)?.id });
@@ -137,7 +145,7 @@ export async function populate(cluster: Pick<OldCluster, "caller" | "status" | "
   }
   const address = cluster.addresses[0] ?? "";
   const oldest = compacted ? revisionFirst : (writes[0]?.revision ?? 0);
-  return { address, writes, leases, revisionFirst: oldest, session: textOf(session), hasUsers, hasBeats };
+  return { address, writes, leases, revisionFirst: oldest, session: textOf(session), hasUsers, hasBeats, hasQuotas };
 }
 
 /** Lets `end` stop the servers while writes are under way, and returns the keys that were acknowledged. */

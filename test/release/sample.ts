@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
 import type { Caller } from "../../src/client/calls/caller.ts";
 import { KV } from "../../src/client/wire/etcd.ts";
+import { listQuotas, removeQuota, setQuota } from "../../src/connect/quotas.ts";
 import { ROOT } from "../support/processes.ts";
 
 const FOLDER = join(ROOT, "test/release/samples");
@@ -37,6 +38,7 @@ export type Written = {
   readonly hasUsers?: boolean;
   /** Whether the first lease has aged by two beats or more: some in the snapshot, one in the log behind it. */
   readonly hasBeats?: boolean;
+  readonly hasQuotas?: boolean;
 };
 
 export const ROOT_USER = { name: "root", password: "pässword" };
@@ -109,6 +111,8 @@ export type ReadPair = { key: string; value: string; lease: string; createRevisi
 export type ArchiveSample = {
   readonly states: ReadonlyArray<{ readonly revision: number; readonly pairs: readonly ReadPair[] }>;
   readonly leases: Written["leases"];
+  /** Whether the newest revision has `QUOTAS`. */
+  readonly hasQuotas?: boolean;
 };
 
 /** `name` is `format-N`, or a released commit. */
@@ -128,6 +132,36 @@ export async function checkUsers(endpoint: string): Promise<void> {
   assert.deepEqual((await callAuth(endpoint, "user/get", { name: ROOT_USER.name }, token)).roles, [ROLE.name, "root"]);
   assert.deepEqual((await callAuth(endpoint, "role/get", { role: ROLE.name }, token)).perm, [ROLE.perm]);
   await callAuth(endpoint, "disable", {}, token);
+}
+
+/** The limit of each prefix, in ascending order. The inner one is exceeded, and the last is not UTF-8. */
+const QUOTAS = { early: 2 ** 40, "early/": 100, "late/\x00\xff": 5000 };
+
+/** Sets the first quotas of a sample, of which `finishQuotas` makes `QUOTAS`: it raises one, lowers one, removes one and adds one. */
+export async function beginQuotas(caller: Caller): Promise<void> {
+  await setQuotas(caller, { early: 2 ** 20, "early/": 2 ** 20, removed: 0 });
+}
+
+export async function finishQuotas(caller: Caller): Promise<void> {
+  await setQuotas(caller, QUOTAS);
+  await removeQuota(caller, bytesOf("removed"));
+}
+
+async function setQuotas(caller: Caller, limits: Record<string, number>): Promise<void> {
+  for (const [prefix, limitBytes] of Object.entries(limits)) {
+    await setQuota(caller, bytesOf(prefix), limitBytes);
+  }
+}
+
+/** Asserts that the cluster has `QUOTAS`, with the use that follows from `pairs`, and enforces the exceeded one. */
+export async function checkQuotas(caller: Caller, pairs: readonly ReadPair[]): Promise<void> {
+  const usedBy = (prefix: string): number =>
+    pairs.filter(({ key }) => key.startsWith(prefix)).reduce((sum, { key, value }) => sum + key.length + value.length + 96, 0);
+  assert.deepEqual(
+    (await listQuotas(caller))?.quotas.map(({ prefix, limitBytes, usedBytes }) => [textOf(prefix), limitBytes, usedBytes]),
+    Object.entries(QUOTAS).map(([prefix, limitBytes]) => [prefix, limitBytes, usedBy(prefix)]),
+  );
+  await assert.rejects(caller.write(KV.put, { key: bytesOf("early/more") }), { code: "no-space" });
 }
 
 export async function addUsers(endpoint: string): Promise<void> {

@@ -5,7 +5,7 @@ import type { Caller } from "../../src/client/calls/caller.ts";
 import { Lease } from "../../src/client/wire/etcd.ts";
 import { methodOf } from "../../src/connect/admin-client.ts";
 import { LEASE_TIMING } from "../../src/core/kv/leases/beats.ts";
-import { BURST, bytesOf, type ReadPair as Pair, pairsAt, SESSION_WRITE, textOf, type Written } from "./sample.ts";
+import { BURST, bytesOf, checkQuotas, type ReadPair as Pair, pairsAt, SESSION_WRITE, textOf, type Written } from "./sample.ts";
 
 /** Older sessions have no secret, so their tokens are refused after the upgrade. */
 const FORMAT_OF_LASTING_SESSIONS = 5;
@@ -34,6 +34,9 @@ export async function checkContents(caller: Caller, written: Written): Promise<v
   );
   for (const { revision } of written.writes.filter((write) => write.revision >= written.revisionFirst)) {
     assert.deepEqual(await pairsAt(caller, revision), expectedAt(written, revision), `revision ${revision}`);
+  }
+  if (written.hasQuotas === true) {
+    await checkQuotas(caller, pairs);
   }
   assert.equal((await caller.read(Lease.leases, {})).leases.length, written.leases.length);
   for (const { id, ttl } of written.leases) {
