@@ -4,17 +4,19 @@ import { test } from "node:test";
 import { hasPrefix } from "../../../base/compare-bytes.ts";
 import { nextChance, nextInt, seedPrng } from "../../../base/prng.ts";
 import { PREFIX_QUOTAS_MAX } from "../limits.ts";
-import { FIRST_KEY, leaseId, OPEN_END, prefixEnd } from "../model.ts";
+import { FIRST_KEY, leaseId, OPEN_END, type Operation, type Pair, prefixEnd } from "../model.ts";
 import { SNAPSHOT_VERSION } from "../snapshot/snapshot-format.ts";
 import { Store } from "../store.ts";
 import { bytes, chunksOf, DEAF, payloadOf, put, restoreFrom, run, runIn } from "../testing/kit.ts";
 import { idOf, outcomeOf, permit, runAs, storeWith } from "../testing/users.ts";
+import type { Reply } from "./reply.ts";
 
-const quota = (prefix, limitBytes) => ({ kind: "setPrefixQuota", prefix: bytes(prefix), limitBytes }) as const;
-const putOf = (key, length = 0) => ({ kind: "put", key: bytes(key), value: new Uint8Array(length) }) as const;
-const del = (key) => ({ kind: "deleteRange", key: bytes(key) }) as const;
-const txn = (...success) => ({ kind: "txn", compares: [], success, failure: [] }) as const;
-const usedBy = (store, prefix) => store.quotas.get(bytes(prefix))?.usedBytes;
+const quota = (prefix: string, limitBytes: number | undefined) => ({ kind: "setPrefixQuota", prefix: bytes(prefix), limitBytes }) as const;
+const putOf = (key: string, length = 0) => ({ kind: "put", key: bytes(key), value: new Uint8Array(length) }) as const;
+const del = (key: string) => ({ kind: "deleteRange", key: bytes(key) }) as const;
+const txn = (...success: Operation[]) => ({ kind: "txn", compares: [], success, failure: [] }) as const;
+const usedBy = (store: Store, prefix: string) => store.quotas.get(bytes(prefix))?.usedBytes;
+const errorOf = (reply: Reply) => (reply.kind === "error" ? reply.error : undefined);
 
 /** Keys of four bytes with empty values take 100 bytes each. */
 function full() {
@@ -28,7 +30,7 @@ function full() {
 test("a full prefix refuses growth and says why, while the store and its other keys go on", () => {
   const store = full();
   const before = store.stateHash();
-  deepEqual(run(store, putOf("a/k1", 1)).error, { kind: "prefix-full", limit: 200, size: 201, prefix: bytes("a/") });
+  deepEqual(errorOf(run(store, putOf("a/k1", 1))), { kind: "prefix-full", limit: 200, size: 201, prefix: bytes("a/") });
   equal(outcomeOf(run(store, { ...putOf("a/k3"), prevKv: true })), "prefix-full");
   equal(outcomeOf(run(store, txn(putOf("b/k1"), putOf("a/k3")))), "prefix-full");
   equal(store.stateHash(), before);
@@ -50,10 +52,10 @@ test("a delete elsewhere pays for nothing, and nested quotas all apply", () => {
   put(store, "b/k1", "");
   equal(outcomeOf(run(store, txn(del("b/k1"), putOf("a/k3")))), "prefix-full");
   run(store, quota("a/k", 10_000));
-  deepEqual(run(store, putOf("a/k3")).error.prefix, bytes("a/"));
+  deepEqual(errorOf(run(store, putOf("a/k3")))?.prefix, bytes("a/"));
   run(store, quota("a/", undefined));
   run(store, quota("a/k3", 0));
-  deepEqual(run(store, putOf("a/k3")).error.prefix, bytes("a/k3"));
+  deepEqual(errorOf(run(store, putOf("a/k3")))?.prefix, bytes("a/k3"));
   equal(outcomeOf(run(store, putOf("a/k4"))), "ok");
 });
 
@@ -73,13 +75,14 @@ test("only root sets a quota, and only a reader of the whole prefix learns of it
   const store = storeWith({ ann: [permit("readwrite", "t/a/", "t/a0")], bob: [permit("readwrite", "t/", "t0")] });
   equal(outcomeOf(runAs(store, idOf(store, "bob"), quota("t/", 0))), "permission-denied");
   equal(outcomeOf(runAs(store, idOf(store, "root"), quota("t/", 0))), "ok");
-  deepEqual(runAs(store, idOf(store, "ann"), putOf("t/a/")).error, { kind: "prefix-full", limit: 0, size: 0 });
-  deepEqual(runAs(store, idOf(store, "bob"), putOf("t/a/")).error, { kind: "prefix-full", limit: 0, size: 100, prefix: bytes("t/") });
+  deepEqual(errorOf(runAs(store, idOf(store, "ann"), putOf("t/a/"))), { kind: "prefix-full", limit: 0, size: 0 });
+  deepEqual(errorOf(runAs(store, idOf(store, "bob"), putOf("t/a/"))), { kind: "prefix-full", limit: 0, size: 100, prefix: bytes("t/") });
 
   const open = full();
-  const { session } = run(open, { kind: "registerSession", nonce: 1n, secret: new Uint8Array() });
-  const request = { session, seq: 1, firstUnacked: 1, command: putOf("a/k3") };
+  run(open, { kind: "registerSession", nonce: 1n, secret: new Uint8Array() });
+  const request = { session: 1, seq: 1, firstUnacked: 1, command: putOf("a/k3") };
   const first = runIn(open, request);
+  equal(outcomeOf(first), "prefix-full");
   run(open, quota("a/", undefined));
   deepEqual(runIn(restoreFrom(chunksOf(open.openReadView())), request), first);
 });
@@ -91,9 +94,9 @@ test("a snapshot has the quotas of its moment, and the newest version only if it
   notEqual(store.stateHash(), view.stateHash);
   const chunks = chunksOf(view);
   equal(outcomeOf(run(restoreFrom(chunks), putOf("a/k1", 1))), "prefix-full");
-  equal(chunks[0][11], SNAPSHOT_VERSION);
+  equal(chunks[0]?.[11], SNAPSHOT_VERSION);
   run(store, quota("a/", undefined));
-  equal(chunksOf(store.openReadView())[0][11], 8);
+  equal(chunksOf(store.openReadView())[0]?.[11], 8);
 });
 
 test("each change of a quota raises the auth revision, and nothing else about users", () => {
@@ -131,7 +134,7 @@ test("setting a quota costs far less than a visit to each key", () => {
   let visits = 0;
   const { versions } = store["mvcc"];
   const weightOf = versions.weightOf.bind(versions);
-  versions.weightOf = (row) => {
+  versions.weightOf = (row: number) => {
     visits++;
     return weightOf(row);
   };
@@ -142,23 +145,24 @@ test("setting a quota costs far less than a visit to each key", () => {
 
 test("each quota's use is the sum of its keys, whatever the order of quotas and writes", () => {
   const prng = seedPrng(1);
-  const draw = (most) => Uint8Array.from({ length: nextInt(prng, 1, most + 1) }, () => [0, 1, 254, 255][nextInt(prng, 0, 4)]);
+  const draw = (most: number) => Uint8Array.from({ length: nextInt(prng, 1, most + 1) }, () => nextInt(prng, 254, 258) % 256);
   const store = Store.empty();
   for (let step = 1; step <= 6000; step++) {
     const key = draw(8);
     if (nextChance(prng, 0.05)) {
       run(store, { kind: "setPrefixQuota", prefix: draw(3), limitBytes: nextChance(prng, 0.6) ? 2 ** 40 : undefined });
     } else if (nextChance(prng, 0.1)) {
-      const wipe = { kind: "deleteRange", key, rangeEnd: key.length > 3 ? prefixEnd(key) : undefined };
+      const wipe = { kind: "deleteRange", key, ...(key.length > 3 && { rangeEnd: prefixEnd(key) }) } as const;
       // The put fails if the key was just deleted, and then the delete is taken back.
       run(store, nextChance(prng, 0.5) ? wipe : txn(wipe, txn({ kind: "put", key, value: new Uint8Array(), ignoreValue: true })));
     } else {
       run(store, { kind: "put", key, value: draw(20) });
     }
     if (step % 500 === 0) {
-      const { pairs } = store.range({ key: FIRST_KEY, rangeEnd: OPEN_END });
+      const all = store.range({ key: FIRST_KEY, rangeEnd: OPEN_END });
+      ok("pairs" in all);
       for (const { prefix, usedBytes } of store.quotas.all) {
-        const own = pairs.filter((pair) => hasPrefix(pair.key, prefix));
+        const own: readonly Pair[] = all.pairs.filter((pair) => hasPrefix(pair.key, prefix));
         equal(
           usedBytes,
           own.reduce((sum, pair) => sum + pair.key.length + pair.value.length + 96, 0),
