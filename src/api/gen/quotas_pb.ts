@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file quotas.proto.
  */
 export const file_quotas: GenFile = /*@__PURE__*/
-  fileDesc("CgxxdW90YXMucHJvdG8SBXN5bm9kIkYKC1ByZWZpeFF1b3RhEg4KBnByZWZpeBgBIAEoDBITCgtsaW1pdF9ieXRlcxgCIAEoBBISCgp1c2VkX2J5dGVzGAMgASgEIjYKD1NldFF1b3RhUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSEwoLbGltaXRfYnl0ZXMYAiABKAQiEgoQU2V0UXVvdGFSZXNwb25zZSIkChJSZW1vdmVRdW90YVJlcXVlc3QSDgoGcHJlZml4GAEgASgMIiYKE1JlbW92ZVF1b3RhUmVzcG9uc2USDwoHcmVtb3ZlZBgBIAEoCCIxChFMaXN0UXVvdGFzUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDAoEZnJvbRgCIAEoDCJaChJMaXN0UXVvdGFzUmVzcG9uc2USIgoGcXVvdGFzGAEgAygLMhIuc3lub2QuUHJlZml4UXVvdGESDAoEbmV4dBgCIAEoDBISCgptYXlfYmVfb2xkGAMgASgIMr4BCgZRdW90YXMSNgoDU2V0EhYuc3lub2QuU2V0UXVvdGFSZXF1ZXN0Ghcuc3lub2QuU2V0UXVvdGFSZXNwb25zZRI/CgZSZW1vdmUSGS5zeW5vZC5SZW1vdmVRdW90YVJlcXVlc3QaGi5zeW5vZC5SZW1vdmVRdW90YVJlc3BvbnNlEjsKBExpc3QSGC5zeW5vZC5MaXN0UXVvdGFzUmVxdWVzdBoZLnN5bm9kLkxpc3RRdW90YXNSZXNwb25zZWIGcHJvdG8z");
+  fileDesc("CgxxdW90YXMucHJvdG8SBXN5bm9kIkYKC1ByZWZpeFF1b3RhEg4KBnByZWZpeBgBIAEoDBITCgtsaW1pdF9ieXRlcxgCIAEoBBISCgp1c2VkX2J5dGVzGAMgASgEIjYKD1NldFF1b3RhUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSEwoLbGltaXRfYnl0ZXMYAiABKAQiEgoQU2V0UXVvdGFSZXNwb25zZSIkChJSZW1vdmVRdW90YVJlcXVlc3QSDgoGcHJlZml4GAEgASgMIiYKE1JlbW92ZVF1b3RhUmVzcG9uc2USDwoHcmVtb3ZlZBgBIAEoCCIxChFMaXN0UXVvdGFzUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDAoEZnJvbRgCIAEoDCKpAQoSTGlzdFF1b3Rhc1Jlc3BvbnNlEiIKBnF1b3RhcxgBIAMoCzISLnN5bm9kLlByZWZpeFF1b3RhEgwKBG5leHQYAiABKAwSEgoKbWF5X2JlX29sZBgDIAEoCBIhCgVzdG9yZRgEIAEoCzISLnN5bm9kLlByZWZpeFF1b3RhEhkKDHByZWZpeF9ieXRlcxgFIAEoBEgAiAEBQg8KDV9wcmVmaXhfYnl0ZXMyvgEKBlF1b3RhcxI2CgNTZXQSFi5zeW5vZC5TZXRRdW90YVJlcXVlc3QaFy5zeW5vZC5TZXRRdW90YVJlc3BvbnNlEj8KBlJlbW92ZRIZLnN5bm9kLlJlbW92ZVF1b3RhUmVxdWVzdBoaLnN5bm9kLlJlbW92ZVF1b3RhUmVzcG9uc2USOwoETGlzdBIYLnN5bm9kLkxpc3RRdW90YXNSZXF1ZXN0Ghkuc3lub2QuTGlzdFF1b3Rhc1Jlc3BvbnNlYgZwcm90bzM");
 
 /**
  * @generated from message synod.PrefixQuota
@@ -165,6 +165,20 @@ export type ListQuotasResponse = Message<"synod.ListQuotasResponse"> & {
    * @generated from field: bool may_be_old = 3;
    */
   mayBeOld: boolean;
+
+  /**
+   * The quota of the whole store, whose use includes the leases. Its prefix is empty.
+   *
+   * @generated from field: synod.PrefixQuota store = 4;
+   */
+  store?: PrefixQuota | undefined;
+
+  /**
+   * The live bytes of the keys below a prefix that was asked for, with or without a quota, if the caller may read them all.
+   *
+   * @generated from field: optional uint64 prefix_bytes = 5;
+   */
+  prefixBytes?: bigint | undefined;
 };
 
 /**

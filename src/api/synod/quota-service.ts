@@ -1,6 +1,8 @@
 /** The service Quotas: sets, removes and lists the quotas of prefixes. */
 
+import type { MessageInitShape } from "@bufbuild/protobuf";
 import { partitionPoint } from "../../base/arrays.ts";
+import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { compareBytes, hasPrefix } from "../../base/compare-bytes.ts";
 import { covers, type Ranges } from "../../core/kv/auth/ranges.ts";
 import type { PrefixQuota } from "../../core/kv/kv-store.ts";
@@ -9,7 +11,7 @@ import { prefixEnd } from "../../core/kv/model.ts";
 import { rulesOf } from "../../core/kv/old-rules.ts";
 import type { Server } from "../../core/server/server.ts";
 import { GRPC_STATUS } from "../../grpc/terms/status.ts";
-import { type ListQuotasRequest, Quotas } from "../gen/quotas_pb.ts";
+import { type ListQuotasRequest, type PrefixQuotaSchema, Quotas } from "../gen/quotas_pb.ts";
 import { inSteps, type LocalClient, type LocalOptions } from "../rpc/local-client.ts";
 import type { Rpc } from "../rpc/rpc.ts";
 import { ofKvError, Refusal } from "../rpc/terms/etcd-errors.ts";
@@ -40,12 +42,21 @@ export function quotaService(options: QuotaOptions): readonly Rpc[] {
     }),
     reading(server)(Quotas.method.list, (request, { readable, mayBeOld, reply }) => {
       const found = listed(server.store.quotas.all, request, readable);
-      const quotas = found
-        .slice(0, PAGE_QUOTAS_MAX)
-        .map(({ prefix, limitBytes, usedBytes }) => ({ prefix, limitBytes: BigInt(limitBytes), usedBytes: BigInt(usedBytes) }));
-      reply({ quotas, next: found[PAGE_QUOTAS_MAX]?.prefix ?? new Uint8Array(), mayBeOld });
+      const { quotaBytes, liveBytes } = server.store.stats();
+      const isCounted = request.prefix.length > 0 && mayReadAll(readable, request.prefix);
+      reply({
+        ...(isCounted && { prefixBytes: BigInt(server.store.quotas.liveBytesOf(request.prefix)) }),
+        quotas: found.slice(0, PAGE_QUOTAS_MAX).map(messageOf),
+        next: found[PAGE_QUOTAS_MAX]?.prefix ?? EMPTY_BYTES,
+        mayBeOld,
+        store: messageOf({ prefix: EMPTY_BYTES, limitBytes: quotaBytes, usedBytes: liveBytes }),
+      });
     }),
   ];
+}
+
+function messageOf({ prefix, limitBytes, usedBytes }: PrefixQuota): MessageInitShape<typeof PrefixQuotaSchema> {
+  return { prefix, limitBytes: BigInt(limitBytes), usedBytes: BigInt(usedBytes) };
 }
 
 function checkQuota(prefix: Uint8Array, limitBytes: bigint): void {
@@ -87,7 +98,11 @@ function listed(all: readonly PrefixQuota[], { prefix, from }: ListQuotasRequest
     .values()
     .drop(partitionPoint(all, (quota) => compareBytes(quota.prefix, from) < 0))
     .filter((quota) => hasPrefix(quota.prefix, prefix) || hasPrefix(prefix, quota.prefix))
-    .filter((quota) => covers(readable, quota.prefix, prefixEnd(quota.prefix)))
+    .filter((quota) => mayReadAll(readable, quota.prefix))
     .take(PAGE_QUOTAS_MAX + 1)
     .toArray();
+}
+
+function mayReadAll(readable: Ranges, prefix: Uint8Array): boolean {
+  return covers(readable, prefix, prefixEnd(prefix));
 }

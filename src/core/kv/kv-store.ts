@@ -317,7 +317,7 @@ export interface KvStore {
   versionsOf(key: Uint8Array, before: number): Iterable<KeyVersion>;
 
   /** The quotas of prefixes: changed by commands alone. */
-  readonly quotas: Pick<PrefixQuotas, "all" | "get">;
+  readonly quotas: Pick<PrefixQuotas, "all" | "get" | "liveBytesOf">;
 
   readonly leases: Leases;
   /** The keys attached to a lease, at most `most` of them. */

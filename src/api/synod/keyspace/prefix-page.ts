@@ -4,6 +4,7 @@
  */
 import { hasPrefix } from "../../../base/compare-bytes.ts";
 import type { KeyWalk } from "../../../core/kv/kv-store.ts";
+import { VERSION_OVERHEAD_BYTES } from "../../../core/kv/limits.ts";
 import { FIRST_KEY, prefixEnd } from "../../../core/kv/model.ts";
 import { entryOf, KeyPage, keyOf, type PageOptions } from "./key-pages.ts";
 
@@ -19,6 +20,7 @@ type Folder = {
   /** How many of those keys are deleted. */
   deleted: number;
   valueBytes: number;
+  liveBytes: number;
   revision: number;
 };
 
@@ -45,7 +47,7 @@ export class PrefixPage extends KeyPage {
     const nameLength = folderLength(walk, this.prefix.length);
     if (nameLength > 0) {
       const path = keyOf(walk).subarray(0, this.prefix.length + nameLength);
-      this.folder = { path, looked: 0, keys: 0, deleted: 0, valueBytes: 0, revision: 0 };
+      this.folder = { path, looked: 0, keys: 0, deleted: 0, valueBytes: 0, liveBytes: 0, revision: 0 };
       this.count(this.folder, walk);
     } else if (this.isWanted(walk)) {
       this.add(entryOf(walk, keyOf(walk, this.prefix.length)));
@@ -68,6 +70,7 @@ export class PrefixPage extends KeyPage {
       folder.keys++;
       folder.deleted += walk.state === "deleted" ? 1 : 0;
       folder.valueBytes += walk.valueLength;
+      folder.liveBytes += walk.state === "exists" ? walk.keyLength + walk.valueLength + VERSION_OVERHEAD_BYTES : 0;
       folder.revision = Math.max(folder.revision, walk.revision);
     }
   }
@@ -78,12 +81,13 @@ export class PrefixPage extends KeyPage {
     if (folder === undefined || (folder.keys === 0 && !atLeast)) {
       return;
     }
-    const { path, keys, deleted, valueBytes, revision } = folder;
+    const { path, keys, deleted, valueBytes, liveBytes, revision } = folder;
     this.add({
       name: path.slice(this.prefix.length),
       keys: BigInt(keys),
       atLeast,
       valueBytes: BigInt(valueBytes),
+      liveBytes: BigInt(liveBytes),
       revision: BigInt(revision),
       lease: 0n,
       deleted: keys > 0 && deleted === keys && !atLeast,
