@@ -1,6 +1,6 @@
 /** The calls for the quotas of prefixes, for the commands that set, show or copy them. */
 
-import { Quotas } from "../api/gen/quotas_pb.ts";
+import { type PrefixQuota as QuotaMessage, Quotas } from "../api/gen/quotas_pb.ts";
 import { EMPTY_BYTES } from "../base/bytes.ts";
 import type { Caller } from "../client/calls/caller.ts";
 import { hasCode } from "../client/checks.ts";
@@ -12,8 +12,8 @@ const SET = methodOf(Quotas.method.set);
 const REMOVE = methodOf(Quotas.method.remove);
 const LIST = methodOf(Quotas.method.list);
 
-/** `mayBeOld`: no quorum has confirmed the list. */
-export type QuotaList = { readonly quotas: readonly PrefixQuota[]; readonly mayBeOld: boolean };
+/** `store`: the quota of the whole store. `mayBeOld`: no quorum has confirmed the list. */
+export type QuotaList = { readonly quotas: readonly PrefixQuota[]; readonly store: PrefixQuota | undefined; readonly mayBeOld: boolean };
 
 /**
  * The quotas that apply to any key below `prefix`, as far as the caller may read their keys, in the order of their prefixes.
@@ -21,21 +21,25 @@ export type QuotaList = { readonly quotas: readonly PrefixQuota[]; readonly mayB
  */
 export async function listQuotas(caller: Pick<Caller, "read">, prefix: Uint8Array = EMPTY_BYTES): Promise<QuotaList | undefined> {
   const quotas: PrefixQuota[] = [];
+  let store: PrefixQuota | undefined;
   let mayBeOld = false;
   let from: Uint8Array = EMPTY_BYTES;
   try {
     do {
       const page = await caller.read(LIST, { prefix, from });
-      quotas.push(
-        ...page.quotas.map((one) => ({ prefix: one.prefix, limitBytes: Number(one.limitBytes), usedBytes: Number(one.usedBytes) })),
-      );
+      quotas.push(...page.quotas.map(quotaOf));
+      store = page.store && quotaOf(page.store);
       mayBeOld ||= page.mayBeOld;
       from = page.next;
     } while (from.length > 0);
   } catch (error) {
     return hasCode(error, "unsupported") ? undefined : Promise.reject(error);
   }
-  return { quotas, mayBeOld };
+  return { quotas, store, mayBeOld };
+}
+
+function quotaOf({ prefix, limitBytes, usedBytes }: QuotaMessage): PrefixQuota {
+  return { prefix, limitBytes: Number(limitBytes), usedBytes: Number(usedBytes) };
 }
 
 export async function setQuota(caller: Caller, prefix: Uint8Array, limitBytes: number): Promise<void> {

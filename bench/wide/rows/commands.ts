@@ -61,7 +61,9 @@ function own(name: string, check: (output: string, pairs: Pairs) => void, inItsP
 const total = (output: string, counts: RegExp): number => [...output.matchAll(counts)].reduce((sum, [, count]) => sum + Number(count), 0);
 const exported = own("export", (output, pairs) => exactly(JSON.stringify(objectOf(pairs)))(JSON.stringify(JSON.parse(output))));
 const ls = own("ls", (output, pairs) => assert.equal(total(output, /(\d+) keys?$/gm), pairs.length, "the keys in all folders"), getKeys);
-const du = own("du", (output, pairs) => assert.equal(total(output, /"bytes":(\d+)/g), bytesOf(pairs), "the bytes in all folders"));
+const du = own("du", (output, pairs) =>
+  assert.equal(total(output, /"bytes":(\d+)/g), bytesOf(pairs) + 96 * pairs.length, "the bytes in all folders"),
+);
 const tree = own("tree", (output, pairs) => {
   const leaves = Array.from(output.matchAll(/─ (\S+) = (\w{20})/g), ([, name, value]) => `${name}${value}`);
   exactly(pairs.map(({ key, value }) => `${`${key}`.split("/").at(-1)}${value.subarray(0, 20)}`).join())(leaves.join());

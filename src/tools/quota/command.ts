@@ -1,12 +1,11 @@
 /** `synod quota`: limits the room of prefixes. */
 import { formatBytes, parseBytes } from "../../base/quantities.ts";
 import { listQuotas, noQuotas, removeQuota, setQuota } from "../../connect/quotas.ts";
-import type { PrefixQuota } from "../../core/kv/kv-store.ts";
 import { badArgument } from "../../terminal/errors.ts";
 import { note, warn } from "../../terminal/output/print.ts";
-import { renderTable } from "../../terminal/output/table.ts";
 import { bytesOf, printable, quote, textOf } from "../../terminal/output/text.ts";
 import type { Command, Group } from "../frame/command.ts";
+import { quotaTable } from "./table.ts";
 
 const PREFIX = { "<prefix>": "the beginning of the keys, such as teams/red/" };
 const formats = ["simple", "json"];
@@ -48,8 +47,7 @@ const list: Command = {
     }
     const { quotas, mayBeOld } = found;
     await show({
-      simple: () =>
-        quotas.length === 0 ? [] : [renderTable(["USED", "LIMIT", "FULL", "PREFIX"], quotas.map(cellsOf), [0, 1, 2]).trimEnd()],
+      simple: () => (quotas.length === 0 ? [] : [quotaTable(quotas)]),
       json: () => quotas.map((one) => ({ ...one, prefix: textOf(one.prefix) })),
     });
     if (mayBeOld) {
@@ -74,9 +72,3 @@ const remove: Command = {
 };
 
 export const quota: Group = { name: "quota", summary: "limit the room of prefixes", commands: [set, list, remove], byDefault: list.name };
-
-/** The prefix comes last, so that a long one moves no number. */
-function cellsOf({ prefix, limitBytes, usedBytes }: PrefixQuota): readonly string[] {
-  const percent = limitBytes === 0 ? 100 : Math.floor((100 * usedBytes) / limitBytes);
-  return [formatBytes(usedBytes), formatBytes(limitBytes), `${percent}%`, printable(textOf(prefix))];
-}

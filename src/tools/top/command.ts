@@ -45,7 +45,8 @@ export const du: Command = {
   summary: "show which prefix holds the most data",
   args: { "[prefix]": "the beginning of the keys, such as app/ (default: all keys)" },
   flags: { "--depth <n>": "levels of folders below the prefix (default 2); 0 gives only the total" },
-  notes: `It counts the current keys and values, without their history. On etcd it has to read all values.
-A terminal gets a table of the largest prefixes. A pipe gets a line of JSON for each prefix.`,
+  notes: `It counts as Synod's quotas do: each key with its current value and 96 bytes. On etcd it has to read all values.
+A terminal gets tables of the largest prefixes and the fullest quotas.
+A pipe gets a line of JSON for each prefix, with the innermost quota around it.`,
   run: async (job) => (await import("./du.ts")).runDu(job),
 };

@@ -1,15 +1,23 @@
-/** `synod du`: the number and size of the keys in each folder. Synod sums them up itself; other stores have to send every value. */
+/**
+ * `synod du`: the number and size of the keys in each folder, counted as a quota counts them, and the quotas. Synod sums them up itself; other
+ * stores have to send every value.
+ */
 
 import { Keyspace } from "../../api/gen/keyspace_pb.ts";
 import { concatBytes, EMPTY_BYTES } from "../../base/bytes.ts";
 import { folderLength } from "../../base/folders.ts";
 import { formatBytes } from "../../base/quantities.ts";
+import { shareUsed } from "../../base/quota-share.ts";
 import type { Caller } from "../../client/calls/caller.ts";
 import { hasCode } from "../../client/checks.ts";
 import { readPages } from "../../client/store/reads.ts";
 import { KV } from "../../client/wire/etcd.ts";
 import { idOf, prefixSpan, type Span } from "../../client/wire/keys.ts";
 import { methodOf } from "../../connect/admin-client.ts";
+import { listQuotas, type QuotaList } from "../../connect/quotas.ts";
+import type { PrefixQuota } from "../../core/kv/kv-store.ts";
+import { VERSION_OVERHEAD_BYTES } from "../../core/kv/limits.ts";
+import { asTyped } from "../../terminal/as-typed.ts";
 import { refusal } from "../../terminal/errors.ts";
 import { note, print, printEach, warn } from "../../terminal/output/print.ts";
 import { renderTable } from "../../terminal/output/table.ts";
@@ -18,6 +26,7 @@ import type { StoreJob } from "../frame/command.ts";
 import { narrowedText } from "../keys/browse.ts";
 import { withinRights } from "../keys/readable.ts";
 import { Room } from "../keys/room.ts";
+import { quotaTable } from "../quota/table.ts";
 import { depthOf, wantsJson } from "./flags.ts";
 import { OTHERS, prefixText } from "./view.ts";
 
@@ -39,8 +48,29 @@ export async function runDu({ args: [prefix = ""], flags, caller }: StoreJob): P
     );
   };
   const folders = await withinRights(caller, prefixSpan(query.prefix), read, (user) => note(narrowedText(user)));
-  const lineOf = ({ name, keys, bytes }: Folder): string => JSON.stringify({ prefix: textOf(name), keys, bytes });
-  await (wantsJson(flags) ? printEach(folders, lineOf) : print([usageTable(folders)]));
+  const list = await listQuotas(caller, query.prefix);
+  if (wantsJson(flags)) {
+    await printEach(folders, jsonLineOf(list?.quotas ?? []));
+  } else {
+    await print([usageTable(folders), ...(list === undefined ? [] : quotaLines(list))]);
+  }
+}
+
+/** A folder's line has the innermost quota that applies to all of its keys. */
+function jsonLineOf(quotas: readonly PrefixQuota[]): (folder: Folder) => string {
+  const byPrefix = new Map(quotas.map((quota) => [idOf(quota.prefix), { ...quota, prefix: textOf(quota.prefix) }]));
+  const lengths = [...new Set(quotas.map(({ prefix }) => prefix.length))].sort((a, b) => b - a);
+  return ({ name, keys, bytes }) => {
+    const around = lengths.values().map((length) => byPrefix.get(idOf(name.subarray(0, length))));
+    return JSON.stringify({ prefix: textOf(name), keys, bytes, quota: around.find((quota) => quota !== undefined) });
+  };
+}
+
+/** The fullest quotas, and the store's. */
+function quotaLines({ quotas, store }: QuotaList): readonly string[] {
+  const fullest = quotas.toSorted((a, b) => shareUsed(b) - shareUsed(a)).slice(0, TABLE_ROWS_MAX);
+  const more = quotas.length > fullest.length ? [`${asTyped("synod quota list")} shows all ${quotas.length} quotas.`] : [];
+  return ["", quotaTable(store === undefined ? fullest : [...fullest, store]), ...more];
 }
 
 /** One entry for each name, the largest first. */
@@ -69,7 +99,7 @@ async function* summedByServer({ caller, prefix, depth }: Query): AsyncGenerator
     yield entries.map(({ name, keys, keyBytes = 0n, valueBytes }) => ({
       name: concatBytes([prefix, name]),
       keys: Number(keys),
-      bytes: Number(keyBytes + valueBytes),
+      bytes: Number(keyBytes + valueBytes) + Number(keys) * VERSION_OVERHEAD_BYTES,
     }));
     from = next;
     isConfirmed &&= !mayBeOld;
@@ -89,7 +119,7 @@ async function* readWhole({ caller, prefix, depth }: Query, spans: ReadonlyArray
         yield pairs.map(({ key, value }) => ({
           name: key.subarray(0, folderLength(key, depth, prefix.length)),
           keys: 1,
-          bytes: key.length + value.length,
+          bytes: key.length + value.length + VERSION_OVERHEAD_BYTES,
         }));
       }
     }

@@ -83,9 +83,9 @@ testOnBoth("top and du, with users on", CHEAP_LOGINS, async (servers, t) => {
   await t.test("du: the largest prefix first, and only what the user may read", async () => {
     await Promise.all(Array.from({ length: 200 }, (_, index) => greedy.put(`jobs/big/${100 + index}`, "v".repeat(88))));
     await Promise.all([polite.put("app/db/a/b", "12345"), polite.put("app/x", "")]);
-    const own = ['{"prefix":"app/db/","keys":1,"bytes":15}', '{"prefix":"app/","keys":1,"bytes":5}'];
-    deepEqual(await du(servers, ...ROOT), ['{"prefix":"jobs/big/","keys":200,"bytes":20000}', ...own]);
-    deepEqual(await du(servers, "app/", "--depth", "0", ...ROOT), ['{"prefix":"app/","keys":2,"bytes":20}']);
+    const own = ['{"prefix":"app/db/","keys":1,"bytes":111}', '{"prefix":"app/","keys":1,"bytes":101}'];
+    deepEqual(await du(servers, ...ROOT), ['{"prefix":"jobs/big/","keys":200,"bytes":39200}', ...own]);
+    deepEqual(await du(servers, "app/", "--depth", "0", ...ROOT), ['{"prefix":"app/","keys":2,"bytes":212}']);
     deepEqual(await du(servers, ...POLITE), [...own, "Only the keys that polite may read are shown."]);
   });
 
