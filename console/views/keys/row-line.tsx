@@ -37,7 +37,7 @@ export function RowLine({ row, index, isActive, isSelected, seconds, marked, onC
       </tr>
     );
   }
-  const { name, folder, revision, valueBytes, isDeleted, changedMs } = row.entry;
+  const { name, folder, revision, sizeBytes, isDeleted, changedMs } = row.entry;
   const label = name.slice(row.prefix.length) as KeyName;
   return (
     <tr {...place} aria-selected={isSelected} aria-expanded={folder === undefined ? undefined : row.isOpen}>
@@ -60,7 +60,7 @@ export function RowLine({ row, index, isActive, isSelected, seconds, marked, onC
         </span>
       </td>
       <td class={Date.now() - changedMs < NEWS_MS ? "number news" : "number"}>{countText(revision)}</td>
-      <td class="number">{sizeText(valueBytes)}</td>
+      <td class="number">{sizeText(sizeBytes)}</td>
     </tr>
   );
 }

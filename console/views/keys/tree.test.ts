@@ -11,7 +11,7 @@ import { type Entry, type Listing, merged, rowsOf, stretchesOf } from "./tree.ts
 /** `app/` is a folder, `app` a key. */
 function entry(name: string, revision = 1): Entry {
   const folder = name.endsWith("/") ? { keys: 2, atLeast: false } : undefined;
-  return { name: name as KeyName, folder, valueBytes: 1, revision, lease: 0n, isDeleted: false, changedMs: 0 };
+  return { name: name as KeyName, folder, sizeBytes: 1, revision, lease: 0n, isDeleted: false, changedMs: 0 };
 }
 
 const listing = (names: readonly string[], next = ""): Listing => ({

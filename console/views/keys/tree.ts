@@ -11,7 +11,8 @@ export type Entry = {
   readonly name: KeyName;
   /** Undefined for a key. `atLeast`: there are more. */
   readonly folder: { readonly keys: number; readonly atLeast: boolean } | undefined;
-  readonly valueBytes: number;
+  /** Of a key's value; of a folder, as a quota counts it. */
+  readonly sizeBytes: number;
   readonly revision: number;
   /** 0n: none. */
   readonly lease: bigint;
@@ -25,12 +26,12 @@ export type Listing = { readonly from: KeyName; readonly entries: readonly Entry
 /** The loaded stretch of each folder. */
 export type Listings = ReadonlyMap<KeyName, Listing>;
 
-export function entryOf(prefix: KeyName, { name, keys, atLeast, valueBytes, revision, lease, deleted }: KeyEntry): Entry {
+export function entryOf(prefix: KeyName, { name, keys, atLeast, valueBytes, liveBytes, revision, lease, deleted }: KeyEntry): Entry {
   const whole = joined(prefix, nameOf(name));
   return {
     name: whole,
     folder: whole.endsWith("/") && (keys > 0n || atLeast) ? { keys: Number(keys), atLeast } : undefined,
-    valueBytes: Number(valueBytes),
+    sizeBytes: Number(liveBytes ?? valueBytes),
     revision: Number(revision),
     lease,
     isDeleted: deleted,

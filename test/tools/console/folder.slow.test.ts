@@ -3,6 +3,7 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import type { Page, Route } from "playwright-core";
+import { synod } from "../../support/processes.ts";
 import { until } from "../../support/wait.ts";
 import { checkLooks, LACKS_BROWSER } from "./browser.ts";
 import { becomes, button, focusOf, type Other, type Scene, withScenes } from "./keys-page.ts";
@@ -14,7 +15,7 @@ const LANES = 3;
 const numbered = (prefix: string, count: number): readonly string[] =>
   Array.from({ length: count }, (_, at) => prefix + String(at).padStart(4, "0"));
 const says = (page: Page, text: string | RegExp): Promise<void> => page.locator(".folder").getByText(text).waitFor();
-const shows = (page: Page, count: string): Promise<void> => becomes(() => page.locator(".folder .facts").textContent(), count);
+const shows = (page: Page, count: string): Promise<void> => becomes(() => page.locator(".folder .facts b").textContent(), count);
 
 /** A folder of `count` keys, which the second client has deleted if asked. */
 function folder(name: string, count: number, state: "full" | "deleted") {
@@ -67,6 +68,33 @@ async function asksByKeyboard({ page, other }: Scene): Promise<void> {
   await says(page, /Deleted 200 keys at revision \d+\.$/);
   equal(await focusOf(page), "Bring back …");
   await shows(page, "0 keys");
+}
+
+async function showsRoom({ page, other, servers }: Scene): Promise<void> {
+  await other.ask("kv/put", { key: btoa("room/a/k"), value: btoa("v".repeat(796)) });
+  for (const words of [
+    ["room/", "1MiB"],
+    ["room/a/", "1000"],
+    ["room/a/<b>", "0"],
+    ["room/b/", "1"],
+  ]) {
+    equal((await synod(["quota", "set", ...words, "--endpoints", servers.endpoint(0)])).status, 0);
+  }
+  const lines = [
+    "room/ uses 900 B of its quota of 1 MiB",
+    "room/a/ uses 900 B of its quota of 1000 B",
+    "room/a/<b> uses 0 B of its quota of 0 B",
+  ];
+  await becomes(async () => (await page.locator(".quotas li").allTextContents()).join("\n"), lines.join("\n"));
+  equal(await page.locator(".quotas .high").count(), 1);
+  equal(await page.locator(".folder .facts span").textContent(), "900 B");
+  equal(await page.locator("tr", { hasText: "room/" }).locator("td").last().textContent(), "900 B");
+  await checkLooks(page);
+  await page.screenshot({ path: "/tmp/lead/room.png" });
+  for (const prefix of ["room/", "room/a/", "room/a/<b>", "room/b/"]) {
+    await synod(["quota", "remove", prefix, "--endpoints", servers.endpoint(0)]);
+  }
+  await page.locator(".quotas").waitFor({ state: "detached" });
 }
 
 async function keepsLaterWrites({ page, other }: Scene): Promise<void> {
@@ -224,6 +252,7 @@ test("a folder in the console", { skip: LACKS_BROWSER }, (t) =>
     await scene("one of several deletions can be chosen", { view: "keys=some%2F" }, choosesDeletion);
     await scene("neither a compaction nor a look at a key stops it", folder("gone", 1000, "deleted"), survivesCompaction);
     await scene("a compaction after the preview ends it for good", folder("late", 3, "deleted"), comesTooLate);
+    await scene("it shows its size and its quotas", { view: "keys=room%2Fa%2F" }, showsRoom);
     await scene("large values come back", { view: "keys=large%2F" }, carriesLargeValues);
     const before = async (other: Other, servers: Scene["servers"]): Promise<void> => {
       await other.putAll(["team/ann/a", "team/ann/b", "team/bob/a"]);

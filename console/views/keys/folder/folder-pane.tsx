@@ -1,19 +1,21 @@
-/** A folder: how many keys it has, and the ways to delete them all and to bring them back. */
+/** A folder: how many keys it has, their room, and the ways to delete them all and to bring them back. */
 import type { JSX, TargetedEvent } from "preact";
 import { useLayoutEffect, useReducer, useRef } from "preact/hooks";
 import { KV, type RangeResponse } from "../../../../src/api/gen/etcd/rpc_pb.ts";
+import { Quotas } from "../../../../src/api/gen/quotas_pb.ts";
 import { isDenied } from "../../../members/call-error.ts";
 import { useMembers } from "../../../members/context.ts";
 import type { Identity } from "../../../members/identity.ts";
 import { usePoll } from "../../../members/poll.ts";
 import { useRights } from "../../../members/rights.ts";
-import { counted } from "../../../parts/format.ts";
+import { counted, sizeText } from "../../../parts/format.ts";
 import { bytesOf, type KeyName } from "../../../parts/key-name.ts";
 import { Old } from "../../../parts/old.tsx";
 import { behindFolder } from "../tree.ts";
 import { FolderJob } from "./folder-job.ts";
 import { Question } from "./question.tsx";
 import { Result } from "./result.tsx";
+import { Room } from "./room.tsx";
 import "./folder.css";
 
 const POLL_EVERY_MS_MIN = 1000;
@@ -35,13 +37,18 @@ export function FolderPane({ prefix }: { readonly prefix: KeyName }): JSX.Elemen
   // A new state asks at once, so that no old number stands beside a result.
   const subject = `${prefix} ${["deleted", "restored"].includes(job.state.kind) ? job.state.kind : ""}`;
   const { value, error } = usePoll<RangeResponse>(paceOf, (signal) => members.read(KV.method.range, count, { signal }), subject);
+  const room = usePoll(POLL_EVERY_MS_MIN, (signal) => members.read(Quotas.method.list, { prefix: job.span.key }, { signal }), subject).value;
   const { mayWriteAll, mayWriteBelow } = useRights();
   if (isDenied(error)) {
     return <p class="facts">You may not read all keys of this folder.</p>;
   }
   return (
     <div class="folder">
-      <p class="facts">{value !== undefined && <b>{counted(value.count, "key")}</b>}</p>
+      <p class="facts">
+        {value !== undefined && <b>{counted(value.count, "key")}</b>}
+        {room?.prefixBytes !== undefined && <span title="With names, and 96 bytes for each key, as a quota counts">{sizeText(Number(room.prefixBytes))}</span>}
+      </p>
+      <Room quotas={room?.quotas ?? []} />
       <Old error={error} />
       {mayWriteAll(prefix) ? (
         <Actions key={prefix} job={job} isEmpty={value?.count === 0n} />
