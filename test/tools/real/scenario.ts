@@ -55,6 +55,8 @@ export type Scenario = {
   readonly versions: string;
   /** Whether it has the flag --users. */
   readonly takesUsers?: boolean;
+  /** Flags for the servers of either store. */
+  readonly etcdFlags?: readonly string[];
   readonly play: (stage: Stage) => Promise<void>;
 };
 
@@ -65,10 +67,15 @@ export function versionOf(program: string, remedy: string): string {
 }
 
 /** Plays the scenario as the command line asks. Exits with status 0 only if every check held. */
-export async function runScenario({ name, versions, play, takesUsers = false }: Scenario): Promise<never> {
+export async function runScenario({ name, versions, play, takesUsers = false, etcdFlags = [] }: Scenario): Promise<never> {
   const flags = readFlags(name, takesUsers);
   const { kind, label, system, program } = flags.store === "etcd" ? etcd(flags) : synod(flags);
-  const servers = await Servers.create(kind, { size: SERVERS.length, program, byEtcdFlags: true, etcdFlags: ["--peer-auto-tls"] });
+  const servers = await Servers.create(kind, {
+    size: SERVERS.length,
+    program,
+    byEtcdFlags: true,
+    etcdFlags: ["--peer-auto-tls", ...etcdFlags],
+  });
   const { cluster } = servers;
   const { folder } = cluster;
   process.on("exit", () => (flags.keep ? console.error(`kept: ${folder}`) : rmSync(folder, { recursive: true, maxRetries: 5 })));
