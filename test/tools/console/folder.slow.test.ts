@@ -90,7 +90,6 @@ async function showsRoom({ page, other, servers }: Scene): Promise<void> {
   equal(await page.locator(".folder .facts span").textContent(), "900 B");
   equal(await page.locator("tr", { hasText: "room/" }).locator("td").last().textContent(), "900 B");
   await checkLooks(page);
-  await page.screenshot({ path: "/tmp/lead/room.png" });
   for (const prefix of ["room/", "room/a/", "room/a/<b>", "room/b/"]) {
     await synod(["quota", "remove", prefix, "--endpoints", servers.endpoint(0)]);
   }

@@ -9,6 +9,7 @@ const PAGES = {
   archive: ["operate/continuous-backup", "reference/archive"],
   recovery: ["operate/backup", "operate/recovery", "reference/restore"],
   deploy: ["operate/deploy"],
+  tenants: ["operate/tenants"],
 } as const;
 
 export type Page = keyof typeof PAGES;
@@ -46,6 +47,8 @@ export const DRILLED = {
     drill: "synod restore",
     look: "synod get",
   },
+  // test/tools/runbooks/tenants.slow.test.ts runs these.
+  tenants: { add: "red.yaml", use: "synod quota list", raise: "synod du", remove: "synod quota remove" },
 } as const;
 
 /** The other blocks, and why no drill runs them. */
@@ -56,6 +59,7 @@ export const EXCUSED: Readonly<Record<Page, Readonly<Record<string, string>>>> =
     "--config /etc/synod.conf": "It needs systemd. test/release/deploy/production.slow.test.ts runs it.",
   },
   deploy: { "--my-addr 10.0.0.1:8000": "The other drills start their servers with its first command." },
+  tenants: {},
 };
 
 function textOf(page: keyof typeof PAGES): string {

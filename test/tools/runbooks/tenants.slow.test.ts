@@ -65,9 +65,11 @@ test("a tenant is added, fills its quota without harm to another, and is removed
       await shop.put("shop/large", "v".repeat(1_000_000));
       equal(await operator.run("synod alarm list"), "");
       let done = 0;
-      const worker = queue.work(() => void done++);
+      const stop = new AbortController();
+      const working = queue.work(() => void done++, { signal: stop.signal });
       await until("an empty queue", async () => (done === added && (await queue.status()).running === 0) || null);
-      await worker.stop();
+      stop.abort();
+      await rejects(working, { name: "AbortError" });
       await queue.add("room again");
     });
 

@@ -2,24 +2,19 @@
 import { partitionPoint } from "../../../base/arrays.ts";
 import { quotedBytes } from "../../../base/byte-string.ts";
 import { formatBytes, joined } from "../../../base/quantities.ts";
+import { QUOTA_SHARE_HIGH, shareUsed } from "../../../base/quota-share.ts";
 import { covers, type Ranges } from "../../kv/auth/ranges.ts";
 import type { PrefixQuota } from "../../kv/kv-store.ts";
-import { QUOTA_SHARE_HIGH } from "../../kv/limits.ts";
 import { OPEN_END, prefixEnd } from "../../kv/model.ts";
 
 const NAMED_MAX = 3;
-
-/** A prefix with a limit of 0 counts as full only while it has keys. */
-function shareOf({ usedBytes, limitBytes }: PrefixQuota): number {
-  return usedBytes / Math.max(limitBytes, 1);
-}
 
 /** The `count` fullest quotas, the fullest first. It does not sort them all, which would hold up other calls. */
 export function fullest(quotas: readonly PrefixQuota[], count: number): readonly PrefixQuota[] {
   const found: PrefixQuota[] = [];
   for (const quota of quotas) {
-    const share = shareOf(quota);
-    const place = partitionPoint(found, (other) => shareOf(other) >= share);
+    const share = shareUsed(quota);
+    const place = partitionPoint(found, (other) => shareUsed(other) >= share);
     if (place < count) {
       found.splice(place, 0, quota);
       found.splice(count);
@@ -35,7 +30,7 @@ function isReadable(prefix: Uint8Array, readable: Ranges): boolean {
 
 /** The warning for a caller who may read `readable`; empty if none of its prefixes is nearly full. */
 export function prefixWarning(quotas: readonly PrefixQuota[], readable: Ranges): string {
-  const high = quotas.filter((quota) => shareOf(quota) >= QUOTA_SHARE_HIGH && isReadable(quota.prefix, readable));
+  const high = quotas.filter((quota) => shareUsed(quota) >= QUOTA_SHARE_HIGH && isReadable(quota.prefix, readable));
   if (high.length === 0) {
     return "";
   }
