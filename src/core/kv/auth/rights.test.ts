@@ -204,6 +204,17 @@ test("a repeated write gets its first outcome whatever the rights are now, but n
   deepEqual(runAll(), first);
 });
 
+test("a repeated refusal names a full prefix only to a caller who may still read it", () => {
+  const store = storeWith({ ann: [permit("readwrite", "t/", "t0")] });
+  const ann = idOf(store, "ann");
+  runAs(store, OPERATOR, { kind: "setPrefixQuota", prefix: bytes("t/"), limitBytes: 0 });
+  runAs(store, ann, REGISTER);
+  const refusal = (error: object) => ({ kind: "error", revision: store.revision, error: { kind: "prefix-full", limit: 0, ...error } });
+  deepEqual(runAs(store, ann, put("t/a"), { session: 1 }), refusal({ size: 100, prefix: bytes("t/") }));
+  manage(store, { kind: "revokeRole", name: "ann", role: "ann" });
+  deepEqual(runAs(store, ann, put("t/a"), { session: 1 }), refusal({ size: 0 }));
+});
+
 test("a put on a large lease checks only the keys that are new to its caller, and all again after a change of rights", () => {
   const { store, ann } = prepared();
   const attach = (caller: Caller, key: string): string => outcomeOf(runAs(store, caller, put(key, { lease: OWN })));

@@ -5,6 +5,7 @@ import { Model } from "../../../../sim/model/model.ts";
 import { nextInt, type Prng, seedPrng } from "../../../base/prng.ts";
 import { SEED, sized } from "../../../base/testing/run-settings.ts";
 import type { KvStore } from "../kv-store.ts";
+import { PREFIX_QUOTAS_MAX } from "../limits.ts";
 import { leaseId, type Operation } from "../model.ts";
 import { Store } from "../store.ts";
 import { bytes, chunksOf, quotasOf, restoreFrom, run } from "../testing/kit.ts";
@@ -181,4 +182,16 @@ test("random steps around the quotas of nested prefixes get the model's answers"
   }
   equal(refusers.size, prefixes.length);
   ok(inReserve > 20, `${inReserve} steps used a reserve`);
+});
+
+test("the store and the model admit the same number of quotas", () => {
+  const [store, model] = [Store.empty(), new Model(1)];
+  const set = (name: number, limitBytes?: number): Command => ({ kind: "setPrefixQuota", prefix: bytes(`${name}/`), limitBytes });
+  const filling = Array.from({ length: PREFIX_QUOTAS_MAX }, (_, name) => set(name, 1));
+  const kinds = [...filling, set(-1, 1), set(7, 2), set(8), set(-1, 1), set(8, 1)].map((command) => {
+    const reply = run(store, command);
+    deepEqual(reply, model.request({ slot: 1, session: 0, seq: 1, firstUnacked: 0 }, command));
+    return reply.kind;
+  });
+  deepEqual(kinds.slice(-6), ["quotaSet", "error", "quotaSet", "quotaSet", "quotaSet", "error"]);
 });
