@@ -9,7 +9,18 @@ import { type Command, SKIP_REVISIONS_MAX } from "../../operations/command.ts";
 import { randomKey } from "../generate.ts";
 import { bytes } from "../kit.ts";
 import { maybe, pick, pickWeighted, several } from "./draw.ts";
-import { type Aim, allOf, drawDelete, drawKeys, drawLease, drawPut, drawRange, drawRevision, drawTxn } from "./requests.ts";
+import {
+  type Aim,
+  AMPLE_QUOTA_BYTES,
+  allOf,
+  drawDelete,
+  drawKeys,
+  drawLease,
+  drawPut,
+  drawRange,
+  drawRevision,
+  drawTxn,
+} from "./requests.ts";
 
 export type CommandAim = Aim & { readonly sessions: readonly SessionId[] };
 
@@ -75,14 +86,14 @@ function drawQuota({ prng, store }: Aim): Extract<Command, { kind: "setQuota" }>
   return { kind: "setQuota", bytes: quota, ...maybe(prng, 0.2, { countsHistory: true } as const) };
 }
 
-/** Prefixes are nested, and limits are near the use. Most quotas go again, so that few writes are refused. */
+/** Prefixes are nested, and limits are near the use. The next chore raises them, so that few writes are refused. */
 function drawPrefixQuota(aim: Aim): Extract<Command, { kind: "setPrefixQuota" }> {
   const { prng, store } = aim;
   const key = concatBytes([drawPut(aim).key, randomKey(prng), bytes("/")]);
   const fresh = { prefix: key.slice(0, nextInt(prng, 1, Math.min(key.length, PREFIX_BYTES_MAX) + 1)), usedBytes: 0 };
   const isNew = store.quotas.all.length === 0 || nextChance(prng, 0.35);
   const { prefix, usedBytes } = isNew ? fresh : pick(prng, store.quotas.all);
-  const limitBytes = nextChance(prng, 0.5) ? 2 ** 40 : Math.max(0, usedBytes + nextInt(prng, -200, 1000));
+  const limitBytes = nextChance(prng, 0.3) ? AMPLE_QUOTA_BYTES : Math.max(0, usedBytes + nextInt(prng, -200, 1000));
   return { kind: "setPrefixQuota", prefix, limitBytes: isNew || nextChance(prng, 0.5) ? limitBytes : undefined };
 }
 

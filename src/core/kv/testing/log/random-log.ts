@@ -21,6 +21,7 @@ import {
   empty,
   exceedOldLimits,
   fill,
+  loosenQuotas,
   overflow,
   readMany,
   refill,
@@ -139,7 +140,7 @@ export class RandomLog {
     const { prng, clients } = this;
     const { hasUsers } = rulesOf(level);
     if ("draw" in source) {
-      const commands = [...unblock(aim), ...source.draw(aim)];
+      const commands = [...unblock(aim), ...loosenQuotas(aim), ...source.draw(aim)];
       if (source.user !== undefined) {
         return clients.fromUser(aim.store, source.user, commands);
       }

@@ -42,6 +42,8 @@ export type Aim = {
 type Keys = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
 
 export const HOT_KEYS = 24;
+/** No log fills a prefix with this quota. */
+export const AMPLE_QUOTA_BYTES = 2 ** 40;
 const LEASES_A_FOLDER = 4;
 
 const noisePrng = seedPrng(0);

@@ -13,6 +13,7 @@ import { maybe, pick, several } from "./draw.ts";
 import {
   type Aim,
   ALL_KEYS,
+  AMPLE_QUOTA_BYTES,
   allOf,
   drawDelete,
   drawLease,
@@ -87,6 +88,12 @@ export function unblock({ store }: Aim): Command[] {
     ...(isFenced ? [{ kind: "setFence", isRaised: false } as const] : []),
     ...(quotaBytes < QUOTA_BYTES_DEFAULT ? [{ kind: "setQuota", bytes: QUOTA_BYTES_DEFAULT } as const] : []),
   ];
+}
+
+/** Raises each tight quota of a prefix, which goes on counting. A chore that it refused would leave the store small. */
+export function loosenQuotas({ store }: Aim): Command[] {
+  const tight = store.quotas.all.filter(({ limitBytes }) => limitBytes < AMPLE_QUOTA_BYTES);
+  return tight.map(({ prefix }) => ({ kind: "setPrefixQuota", prefix, limitBytes: AMPLE_QUOTA_BYTES }));
 }
 
 /** Gives two users a folder each, and one both. The first tries to enable them come too early. */

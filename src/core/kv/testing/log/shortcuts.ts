@@ -21,6 +21,7 @@ import { Chunks } from "../../versions/chunks.ts";
 import { EventLog } from "../../versions/event-log.ts";
 import { Mvcc } from "../../versions/mvcc.ts";
 import { Pins } from "../../versions/pins.ts";
+import { PrefixQuotas } from "../../versions/prefix-quotas.ts";
 import { RangeCounts } from "../../versions/range-counts.ts";
 import { RowPlaces } from "../../versions/row-places.ts";
 import { OWN_PAGE_SHARE, type Page, Slab } from "../../versions/slab.ts";
@@ -81,6 +82,15 @@ export function countShortcuts(): ReadonlyMap<string, number> {
   count("the index has three levels", [index, index["addChild"]], (self) => !self["root"].lowest);
   count("an empty leaf goes", [index, index["dropEmptyLeaf"]]);
   count("sorted runs are merged", [sorted, sorted["beginMerge"]], (self) => self["runs"].length > 2);
+
+  const quotas = PrefixQuotas.prototype;
+  count(
+    "a new quota counts a whole leaf",
+    [leaves, leaves.liveBytes],
+    (self, bytes, leaf, from, end) => bytes > 0 && end - from === self.count(leaf),
+  );
+  count("a key is below nested quotas", [quotas, quotas.find], (_, innermost) => innermost?.parent !== undefined);
+  count("a write is taken back beside quotas", [mvcc, mvcc.undo], (self) => self.quotas.all.length > 0);
 
   const [range, writes, view] = [PinnedRangeRead.prototype, WriteSet.prototype, SnapshotView.prototype];
   count("a page's count is remembered", [RangeCounts.prototype, RangeCounts.prototype.get], (_, found) => found !== undefined);
