@@ -38,6 +38,7 @@ import { Explorer } from "./workload/explorer.ts";
 import { Holders, holdersOf } from "./workload/holders.ts";
 import { Kubernetes } from "./workload/kubernetes.ts";
 import { demandEndOnTime } from "./workload/punctual-end.ts";
+import { QuotaClient } from "./workload/quotas.ts";
 import { SlowReader } from "./workload/slow-reader.ts";
 import { Tenants } from "./workload/tenants.ts";
 import { WatchClients } from "./workload/watch-clients.ts";
@@ -97,7 +98,11 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   // These have their own random streams, so that they do not shift the others.
   const watchClients = new WatchClients({ cluster, replay: witness.replay, keys: clients.allKeys }, seedPrng(scenario.seed ^ 0x0b5e));
   const holders = new Holders({ cluster, replay: witness.replay, ...holdersOf(scenario) }, seedPrng(scenario.seed ^ 0x1ea5e));
-  const others = [holders, tenants, ...rareClients(scenario, cluster, witness)].filter((one) => one !== undefined);
+  const { quotasPauseMs: pauseMs } = scenario.workload;
+  const quotas = pauseMs
+    ? new QuotaClient({ cluster, replay: witness.replay, tenants, pauseMs }, seedPrng(scenario.seed ^ 0x907a))
+    : undefined;
+  const others = [holders, tenants, quotas, ...rareClients(scenario, cluster, witness)].filter((one) => one !== undefined);
   const nemesis: Nemesis = new Nemesis(cluster, scenario);
   for (const slowness of scenario.slowness ?? []) {
     slowDown(cluster, slowness, seedPrng(scenario.seed ^ 0x510));

@@ -26,11 +26,14 @@ const FULL_LINKS: readonly string[] = ["linkReport", "padding", "write refused f
 const MEMORY_RARE: readonly string[] = ["memory full", "slow snapshot ended for memory"];
 const MEMORY: readonly string[] = ["slow range read whole", "slow range ended for memory", "slow snapshot read whole"];
 
+const QUOTAS_RARE: readonly string[] = ["a recovery", "restore", "force"].map((name) => `quotas: kept by ${name}`);
+
 /** Seen in fewer than one seed in a hundred: each comes from some runs of one schedule, or takes several accidents at once. */
 const RARE: ReadonlySet<string> = new Set([
   ...OPERATOR_RARE,
   ...FULL_LINKS,
   ...MEMORY_RARE,
+  ...QUOTAS_RARE,
   "decidedInPromise",
   "promiseInParts",
   "stale entry",
@@ -238,6 +241,20 @@ const KUBERNETES = ["write", "conflict", "list in pages", "list too old", "event
   (name) => `kubernetes: ${name}`,
 );
 
+/** Quotas of prefixes. */
+const QUOTAS = [
+  ...["set", "set inside another", "set denied", "refused below level 14", "removed", "none to remove"],
+  ...[
+    "listed",
+    "listed without a quorum",
+    "put refused",
+    "txn refused",
+    "put of another client refused",
+    "prefix named",
+    "prefix withheld",
+  ],
+].map((name) => `quotas: ${name}`);
+
 /** Every runbook, and both probes. */
 const OPERATOR = [
   ...RUNBOOKS,
@@ -269,6 +286,8 @@ export const COVERAGE_GATES: readonly string[] = [
   ...WATCHES,
   ...ANSWERS,
   ...KUBERNETES,
+  ...QUOTAS,
+  ...QUOTAS_RARE,
   ...SIMULATED_CALLS.map(answeredCase),
   "nothing left in use",
   "write refused by the fair queue",

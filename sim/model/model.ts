@@ -28,6 +28,7 @@ import {
 } from "../../src/core/kv/model.ts";
 import type { Command, GrantLease, Signature } from "../../src/core/kv/operations/command.ts";
 import type { Reply } from "../../src/core/kv/operations/reply.ts";
+import { Violation } from "../observer.ts";
 import { keysUnder, PrefixQuotas, type Quota, withUse } from "./prefix-quotas.ts";
 import { reserveAbove, weighWrites } from "./reserve.ts";
 import { checkIntervals, checkKey, checkPut, checkTxn, holds, Refused, select } from "./rules.ts";
@@ -121,7 +122,7 @@ export class Model {
 
   request(use: Origin, command: Command): Reply {
     if (command.kind === "setPrefixQuota" && this.level < 14) {
-      throw new Error(`A prefix's quota is in the log at level ${this.level}.`);
+      throw new Violation("level", `a prefix's quota is in the log at level ${this.level}`);
     }
     if (use.session === 0) {
       return this.execute(command, use);

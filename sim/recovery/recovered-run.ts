@@ -26,6 +26,7 @@ import { type Observer, Violation } from "../observer.ts";
 import { range, shuffled } from "../scenario/random.ts";
 import { NEXT_LEVEL, type Scenario } from "../scenario/scenario.ts";
 import { Clients, type World } from "../workload/clients.ts";
+import { QuotaClient } from "../workload/quotas.ts";
 import { Tenants } from "../workload/tenants.ts";
 import type { Files, Made } from "./workbench.ts";
 
@@ -49,6 +50,7 @@ const OUTSIDERS_GRANTS = 10;
 const KILL_FOR_MS = 500;
 /** The timeout of a write at an old disk, well below OUTSIDERS_GRANTS grants. */
 const PROBE_MS = 1000;
+const QUOTAS_PAUSE_MS = 100;
 const POLL_MICROS = 100_000;
 /** The time limit for both sides to warn of each other. The slowest disks take long to start. */
 const WARNING_MS = 60_000;
@@ -148,6 +150,7 @@ export class RecoveredRun {
     this.startServers();
     clients.start();
     this.tenants?.start();
+    const quotas = this.startQuotas();
     for (const [index, kind] of this.outsiders) {
       if (kind === "older") {
         this.probeWrite(index, engine.now + OUTSIDERS_MS * MICROS_A_MILLI);
@@ -156,6 +159,7 @@ export class RecoveredRun {
     await cluster.run(engine.now + (OUTSIDERS_MS + OUTSIDERS_GRANTS * scenario.settings.grantMs) * MICROS_A_MILLI);
     clients.stop();
     this.tenants?.stop();
+    quotas?.stop();
     await this.demandTurnedAway();
     this.emptyOutsiders();
     if (monitor.failure === null) {
@@ -186,6 +190,18 @@ export class RecoveredRun {
       witnessed: [...(earlier?.witnessed ?? []), ...witnessed],
       seen: this.start.made.merged.absentQuorum ? this.inherited : [...(earlier?.seen ?? []), ...clients.history],
     };
+  }
+
+  private startQuotas(): QuotaClient | undefined {
+    const { cluster, witness, tenants, outsiders } = this;
+    if (this.scenario.workload.quotasPauseMs === undefined) {
+      return undefined;
+    }
+    cluster.tally.add("quotas: kept by a recovery", witness.replay.model.prefixQuotas.limits.length);
+    const options = { cluster, replay: witness.replay, tenants, pauseMs: QUOTAS_PAUSE_MS };
+    const quotas = new QuotaClient({ ...options, isOutsider: (server) => outsiders.has(server) }, splitPrng(this.prng));
+    quotas.start();
+    return quotas;
   }
 
   /** Starts the new server and the outsiders. Servers with empty disks wait if they could join a rival. */

@@ -15,6 +15,7 @@ import { loseOneDisk } from "./one-disk.ts";
 import { addOperator, OPERATOR_FAULTS, OPERATOR_MEMBERS } from "./operator.ts";
 import { drawPolicies, modeOf, type PolicyMode } from "./policies.ts";
 import { addPriorities, withSickPreferred } from "./priorities.ts";
+import { addQuotas } from "./quotas.ts";
 import { pick, range, shuffled } from "./random.ts";
 import type { Scenario, Settings, Speeds, Workload } from "./scenario.ts";
 import { OLD_LEVELS } from "./scenario.ts";
@@ -93,7 +94,7 @@ const AUTOPILOT_CHANCE = 0.8;
 
 /** The scenario of `seed`; the same for the same options. */
 export function drawScenario(seed: number, options: DrawOptions = {}): Scenario {
-  return addVariety(seedPrng(seed ^ 0x7a21e), drawByLastDigit(seed, options));
+  return addQuotas(addVariety(seedPrng(seed ^ 0x7a21e), drawByLastDigit(seed, options)));
 }
 
 function drawByLastDigit(seed: number, options: DrawOptions): Scenario {

@@ -71,6 +71,8 @@ export type Workload = {
   readonly kubernetesPauseMs?: number;
   /** The same for the client that makes all other calls (workload/explorer.ts). */
   readonly explorerPauseMs?: number;
+  /** The same for the client that sets quotas of prefixes (workload/quotas.ts). An operator then has a full prefix instead. */
+  readonly quotasPauseMs?: number;
 };
 
 /** Limits and slices so small that a few clients meet them. `ServerOptions` and `WatchOptions` explain them. */

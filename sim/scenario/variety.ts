@@ -4,7 +4,7 @@ import { pick, range } from "./random.ts";
 import type { Scenario, TinyLimits } from "./scenario.ts";
 
 /** The other scenarios are scripts, which count on their load and timing. */
-const UNSCRIPTED: readonly string[] = ["swarm", "storm", "rolling upgrade", "old log", "old level"];
+export const UNSCRIPTED: readonly string[] = ["swarm", "storm", "rolling upgrade", "old log", "old level"];
 const CHANCE = { limits: 0.35, memory: 0.4, shape: 0.25, kubernetes: 0.3, explorer: 0.3, operatorUsers: 0.5 } as const;
 /** Each loop of the rarer clients takes about this many steps, however long the run is. */
 const STEPS = 120;

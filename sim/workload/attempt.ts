@@ -71,6 +71,12 @@ export function operationsOf(
   }));
 }
 
+/** The server's words if it has refused a write for the quota of a prefix. */
+export function detailOfFullPrefix(trailers: Metadata): string | undefined {
+  const detail = String(metadataGet(trailers, "synod-detail"));
+  return /^(The|A) prefix /.test(detail) ? detail : undefined;
+}
+
 /** A client has one write at a time, so all earlier ones are acknowledged. */
 function numberHeaders({ session, seq }: WriteNumber): Metadata {
   return [
@@ -88,7 +94,8 @@ function answerOf({ status, text, trailers, outcome }: Failure, hasSession: bool
     return { kind: "compacted" };
   }
   // A full disk gets the same text as a full store, but another server may have room.
-  const final = FINAL.includes(text) || String(metadataGet(trailers, "synod-detail")).startsWith("The store is full");
+  const isStoreFull = String(metadataGet(trailers, "synod-detail")).startsWith("The store is full");
+  const final = FINAL.includes(text) || isStoreFull || detailOfFullPrefix(trailers) !== undefined;
   if ((!final && !PASSING.includes(status)) || text.startsWith("Too many writes of this session")) {
     return { kind: "unknown", odd: text };
   }

@@ -59,7 +59,7 @@ export class Tenants implements Observer, Setting {
     this.counted = before?.counted ?? 0;
     this.proofs = before?.proofs ?? new Map([...ROLES.keys()].map((name) => [name, []]));
     this.tenants = [...this.proofs].map(([name, proofs]) => new Tenant(name, this, proofs, splitPrng(prng)));
-    replay.onRan = (origin, command, reply) => this.ran(origin, command, reply);
+    replay.onRan.push((origin, command, reply) => this.ran(origin, command, reply));
   }
 
   get api(): ApiClient {
@@ -72,6 +72,11 @@ export class Tenants implements Observer, Setting {
 
   get tally(): Tally {
     return this.cluster.tally;
+  }
+
+  /** One for each user; undefined before its first login. */
+  get newestProofs(): readonly (Proof | undefined)[] {
+    return [...this.proofs.values()].map((proofs) => proofs.at(-1));
   }
 
   private get cluster(): Cluster {

@@ -50,8 +50,8 @@ export class Replay {
   readonly changes: Change[] = [];
   /** The encoded commands that ran, with their replies, by the revision of the reply. */
   readonly runs = new Map<number, { readonly command: Uint8Array; readonly reply: Reply }[]>();
-  /** Called after every command that runs. */
-  onRan: (origin: Origin, command: Command, reply: Reply) => void = () => {};
+  /** Each is called after every command that runs. */
+  readonly onRan: ((origin: Origin, command: Command, reply: Reply) => void)[] = [];
   onLeaseGranted: (id: bigint) => void = () => {};
   /** Called when a lease ends, with the time at which its slot was first applied. */
   onLeaseEnded: (id: bigint, at: number) => void = () => {};
@@ -103,7 +103,9 @@ export class Replay {
       changes.push({ revision, key: labelOf(key), value: pair === undefined ? null : labelOf(pair.value) });
     }
     runs.getOrInsert(reply.revision, []).push({ command: bytes, reply });
-    this.onRan(origin, command, reply);
+    for (const listener of this.onRan) {
+      listener(origin, command, reply);
+    }
     const writes = writesOf(command, reply);
     if (reply.kind === "leaseGranted") {
       this.onLeaseGranted(reply.lease);
