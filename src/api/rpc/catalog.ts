@@ -9,6 +9,7 @@ import { file_etcd_reflection } from "../gen/etcd/reflection_pb.ts";
 import { file_etcd_rpc } from "../gen/etcd/rpc_pb.ts";
 import { file_keyspace } from "../gen/keyspace_pb.ts";
 import { file_keyvaluestore, MultiPaxos } from "../gen/keyvaluestore_pb.ts";
+import { file_quotas } from "../gen/quotas_pb.ts";
 import { file_recording } from "../gen/recording_pb.ts";
 import { file_trial } from "../gen/trial_pb.ts";
 
@@ -18,6 +19,7 @@ export const FILES: readonly DescFile[] = [
   file_recording,
   file_keyspace,
   file_clients,
+  file_quotas,
   file_trial,
   file_etcd_rpc,
   file_etcd_lock,
