@@ -119,6 +119,7 @@ export const CASES = [
   "loop waited out refused",
   "loop waited out no-space",
   "worker started in a full store",
+  "worker started in a full prefix",
 ] as const;
 
 export type ClientPromise = (typeof PROMISES)[number];

@@ -1,4 +1,4 @@
-/** The trouble `full`: the jobs of a queue without workers fill the store. No operator helps. Its workers start only then. */
+/** The trouble `full`: the jobs of a queue without workers fill the store, or a prefix. No operator helps. Its workers start only then. */
 import type { Job, Queue } from "../../../src/client/index.ts";
 import { range } from "../../scenario/random.ts";
 import type { Actor } from "../actor.ts";
@@ -28,7 +28,7 @@ export function fillAndDrain(actor: Actor, forMs: number): Promise<void> {
     await fill(actor, queue, actor.chance(0.2) ? MANY_SMALL : FEW_LARGE);
     await actor.sleep(Math.max(0, end - actor.now));
     const isFull = await fill(actor, queue, [LAST]); // other programs have freed some room
-    stage.cluster.tally.add("worker started in a full store", Number(isFull));
+    stage.cluster.tally.add(`worker started in a full ${stage.small}`, Number(isFull));
     const worked = Promise.all(range(actor.pick([1, 2])).map(() => work(actor, queue, stop.signal)));
     await demandPromptStart(actor);
     await actor.eventually(DRAINS, isEmpty, "jobs stay");

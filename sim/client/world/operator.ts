@@ -1,6 +1,7 @@
 /** The operator of a client's seed: founds and fills the store, and causes the troubles that are not the servers' faults. */
 import { AlarmRequest_AlarmAction as Action, AlarmType, Auth, KV, Lease, Maintenance } from "../../../src/api/gen/etcd/rpc_pb.ts";
 import { KeyValueStore } from "../../../src/api/gen/keyvaluestore_pb.ts";
+import { Quotas } from "../../../src/api/gen/quotas_pb.ts";
 import { FENCE_ID } from "../../../src/base/fence.ts";
 import { nextChance, nextInt } from "../../../src/base/prng.ts";
 import { utf8Encode } from "../../../src/base/utf8.ts";
@@ -12,7 +13,7 @@ import { SERVERS, type Trouble } from "../plan.ts";
 import { ROOT } from "./history.ts";
 import { hits } from "./network.ts";
 import type { Side } from "./process.ts";
-import { SESSIONS_MAX, type Stage } from "./stage.ts";
+import { SESSIONS_MAX, SMALL_QUOTA_BYTES, type Stage } from "./stage.ts";
 
 /** That of root, and of the user "app", who may use only the keys under ROOT. */
 export const PASSWORD = "sesame";
@@ -23,7 +24,7 @@ export const FOUNDING_MS = 500;
 const READ_WRITE = 2;
 const BOUNDS = { deadlineMs: 1000 };
 
-export async function setUp({ cluster, plan, site }: Stage): Promise<void> {
+export async function setUp({ cluster, plan, site, small }: Stage): Promise<void> {
   for (const machine of cluster.machines) {
     machine.clock.synchronizeWall(); // signed tokens need that
     machine.rootPasswordHash = plan.tokens && utf8Encode(simPasswordHash(PASSWORD));
@@ -36,6 +37,9 @@ export async function setUp({ cluster, plan, site }: Stage): Promise<void> {
     await site.call(Auth.method.roleGrantPermission, { name: "app", perm: { permType: READ_WRITE, key, rangeEnd: prefixEnd(key) } });
     await site.call(Auth.method.userAdd, { name: "app", password: PASSWORD });
     await site.call(Auth.method.userGrantRole, { user: "app", role: "app" });
+  }
+  if (small === "prefix") {
+    await site.call(Quotas.method.set, { prefix: utf8Encode(ROOT), limitBytes: BigInt(SMALL_QUOTA_BYTES) });
   }
   const puts = LISTED.map(
     (key) => ({ request: { case: "requestPut", value: { key: utf8Encode(ROOT + key), value: utf8Encode("0") } } }) as const,

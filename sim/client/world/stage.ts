@@ -20,11 +20,13 @@ import { Network } from "./network.ts";
 /** Few, so that the trouble `evict` needs few calls. */
 export const SESSIONS_MAX = 40;
 /** For the trouble `full`. Without a backlog, the programs fill less than half of it. */
-const SMALL_QUOTA_BYTES = 256 * 1024;
+export const SMALL_QUOTA_BYTES = 256 * 1024;
 
 export class Stage {
   readonly prng: Prng;
   readonly plan: Plan;
+  /** What has the small quota, if the plan has the trouble `full`: the whole store, or the prefix of the clients' keys. */
+  readonly small: "store" | "prefix" | undefined;
   readonly cluster: Cluster;
   readonly site: Site;
   readonly history: History;
@@ -46,6 +48,7 @@ export class Stage {
     this.prng = seedPrng(seed ^ 0xc11e);
     this.plan = drawPlan(splitPrng(this.prng), seed);
     const { tokens, troubles } = this.plan;
+    this.small = troubles.some(({ kind }) => kind === "full") ? (seed % 2 === 1 ? "prefix" : "store") : undefined;
     this.troubles = troubles.filter(({ kind }) => !isAmong(RUNBOOKS, kind));
     const scenario = {
       ...{ servers: SERVERS, spares: 0, speeds: PLAIN_SPEEDS, policies: only("majority"), faults: troubles.flatMap(faultsOf), held: [] },
@@ -58,7 +61,7 @@ export class Stage {
       observers: [this.trace, this.observer()],
       isOutsider: () => true,
       isRemoved: (index) => this.site.removed.has(index),
-      config: { auditLog: null, ...(troubles.some(({ kind }) => kind === "full") && { quotaBytes: SMALL_QUOTA_BYTES }) },
+      config: { auditLog: null, ...(this.small === "store" && { quotaBytes: SMALL_QUOTA_BYTES }) },
     });
     this.site = new Site(this.cluster, scenario, { runbooks: [], beginMs: 1, probe: "/readyz" }, splitPrng(this.prng));
     this.history = new History(this.cluster);
