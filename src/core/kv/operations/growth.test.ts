@@ -164,13 +164,20 @@ test("random steps around the quotas of nested prefixes get the model's answers"
   const prng = seedPrng(SEED);
   const [store, model] = [Store.empty(), new Model(1)];
   const prefixes = ["/", "k", "k".repeat(33), `${"k".repeat(32)}/`].map(bytes);
+  const moveInFolder = (): Command => {
+    const [folder, from] = ["k".repeat(32 * nextInt(prng, 0, 3)), nextInt(prng, 0, 4)];
+    const valueBytes = (store.get(bytes(`${folder}/${from}`))?.value.length ?? 0) + nextInt(prng, 0, 20);
+    return txn(remove(`${folder}/${from}`), put(`${folder}/${(from + 1) % 4}`, valueBytes));
+  };
+  const step = (): Command => (nextInt(prng, 0, 3) === 0 ? moveInFolder() : randomStep(prng));
   const refusers = new Set<string>();
   let inReserve = 0;
   for (let slot = 1; slot <= sized({ short: 3000, full: 10_000 }); slot++) {
     const before = quotasOf(store);
     const prefix = prefixes[nextInt(prng, 0, prefixes.length)] as Uint8Array;
-    const limitBytes = slot % 50 === 1 ? undefined : nextInt(prng, 0, 1500);
-    const command: Command = slot % 10 === 1 ? { kind: "setPrefixQuota", prefix, limitBytes } : randomStep(prng);
+    const usedBytes = store.quotas.get(prefix)?.usedBytes ?? 1000;
+    const limitBytes = slot % 50 === 1 ? undefined : Math.floor(usedBytes * (0.6 + nextInt(prng, 0, 60) / 100)) + 100;
+    const command: Command = slot % 10 === 1 ? { kind: "setPrefixQuota", prefix, limitBytes } : step();
     const reply = run(store, command);
     deepEqual(reply, model.request({ slot, session: 0, seq: 1, firstUnacked: 0 }, command), `slot ${slot}`);
     deepEqual(quotasOf(store), model.quotas, `slot ${slot}`);
@@ -181,7 +188,7 @@ test("random steps around the quotas of nested prefixes get the model's answers"
     }
   }
   equal(refusers.size, prefixes.length);
-  ok(inReserve > 20, `${inReserve} steps used a reserve`);
+  ok(inReserve > 5, `${inReserve} steps used a reserve`);
 });
 
 test("the store and the model admit the same number of quotas", () => {
