@@ -20,8 +20,10 @@ import { type ArchiveSample, archiveSamplePath, bytesOf, checkQuotas, checkUsers
 const OF_FORMATS = Array.from({ length: FORMAT }, (_, at) => `format-${at + 1}`);
 /** Earlier releases wrote no archives. */
 const OF_RELEASES = RELEASES.slice(RELEASES.indexOf("dc01e650"));
+/** A build of format 1 whose bases hold quotas. */
+const WITH_QUOTAS = "1f3e7fb2";
 
-for (const sample of [...OF_FORMATS, ...OF_RELEASES]) {
+for (const sample of [...OF_FORMATS, ...OF_RELEASES, WITH_QUOTAS]) {
   describe(`an archive of ${sample}`, () => {
     const cwd = mkdtempSync(join(tmpdir(), "synod-test-"));
     after(() => rmSync(cwd, { recursive: true, force: true }));
