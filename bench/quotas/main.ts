@@ -13,7 +13,7 @@ import { HARDWARE_TEXT, writeFigures } from "../../test/support/page.ts";
 import { ROOT } from "../../test/support/processes.ts";
 import type { Servers } from "../../test/support/stores.ts";
 import { eachOf } from "../../test/support/wait.ts";
-import { type Job, type Order, outcomeOf, type Reply } from "../common/load/job.ts";
+import { type Job, type Order, type Outcome, outcomeOf, type Reply } from "../common/load/job.ts";
 import { KEY_PREFIX } from "../common/load/messages.ts";
 import { pairRatios, quantiles, spread, turns } from "../common/statistics.ts";
 import { start, synodAt, viewOf } from "../common/systems.ts";
@@ -36,14 +36,18 @@ async function underLoad(servers: Servers, caller: Caller): Promise<string> {
   const generator = fork(join(import.meta.dirname, "../common/load/generator.ts"));
   const view = await viewOf(servers);
   const job: Job = { ...LOAD, ports: view.servers.slice(0, 1).map(({ port }) => port), pids: servers.pids, warmUpMs: 200, measureMs: 600 };
+  const run = async (measureMs: number): Promise<Outcome> => {
+    generator.send({ id: 0, jobs: [{ ...job, measureMs }] } satisfies Order);
+    return outcomeOf((await once(generator, "message"))[0] as Reply);
+  };
+  await run(0); // writes each key once
   const microsEach = async (hasQuotas: boolean): Promise<number> => {
     await eachOf(
       PREFIXES,
       64,
       async (prefix) => void (await (hasQuotas ? setQuota(caller, prefix, LIMIT_BYTES) : removeQuota(caller, prefix))),
     );
-    generator.send({ id: 0, jobs: [job] } satisfies Order);
-    const { calls, cpuMicros } = outcomeOf((await once(generator, "message"))[0] as Reply);
+    const { calls, cpuMicros } = await run(job.measureMs);
     const list = await listQuotas(caller);
     assert.equal(list?.quotas.filter(({ usedBytes }) => usedBytes > 0).length, hasQuotas ? QUOTAS : 0);
     return cpuMicros.reduce((sum, micros) => sum + micros) / calls;
