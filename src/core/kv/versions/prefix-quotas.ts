@@ -3,6 +3,7 @@
  * so one binary search finds all that apply to a key. `mvcc.ts` keeps the bytes up to date; `operations/prefix-quota.ts` has the rules.
  */
 import { partitionPoint } from "../../../base/arrays.ts";
+import { byteString } from "../../../base/byte-string.ts";
 import { compareBytes, equalBytes, hasPrefix } from "../../../base/compare-bytes.ts";
 import { IndexCursor } from "../index/index-cursor.ts";
 import type { KeyIndex } from "../index/key-index.ts";
@@ -14,6 +15,8 @@ export type PrefixQuota = { readonly prefix: Uint8Array; readonly limitBytes: nu
 
 export type QuotaEntry = {
   readonly prefix: Uint8Array;
+  /** That of the prefix, without a visit to it. */
+  readonly length: number;
   limitBytes: number;
   usedBytes: number;
   /** The entry with the longest prefix that this one's begins with. */
@@ -26,6 +29,8 @@ export class PrefixQuotas {
   /** Of prefixes and limits. The used bytes follow from the keys, so neither the state hash nor a snapshot holds them. */
   readonly sum = new HashSum();
   private readonly entries: QuotaEntry[] = [];
+  /** The entries' prefixes as byte strings. A step of the search costs one cache miss in these, and three in an entry. */
+  private readonly names: string[] = [];
   private readonly index: KeyIndex;
 
   constructor(index: KeyIndex) {
@@ -43,7 +48,7 @@ export class PrefixQuotas {
 
   /** The innermost quota of the key in `bytes[from, end)`. Its parents apply too. */
   find(bytes: Uint8Array, from: number, end: number): QuotaEntry | undefined {
-    const { entries } = this;
+    const { entries, names } = this;
     let low = 0;
     let high = entries.length;
     // The bytes that the key shares with the entries around [low, high). All entries between them share the lesser number.
@@ -51,13 +56,13 @@ export class PrefixQuotas {
     let sharedAbove = 0;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      const { prefix } = entries[middle] as QuotaEntry;
+      const prefix = names[middle] as string;
       const sharedMax = Math.min(prefix.length, end - from);
       let shared = Math.min(sharedBelow, sharedAbove);
-      while (shared < sharedMax && prefix[shared] === bytes[from + shared]) {
+      while (shared < sharedMax && prefix.charCodeAt(shared) === bytes[from + shared]) {
         shared++;
       }
-      if (shared < sharedMax ? (prefix[shared] as number) < (bytes[from + shared] as number) : shared === prefix.length) {
+      if (shared < sharedMax ? prefix.charCodeAt(shared) < (bytes[from + shared] as number) : shared === prefix.length) {
         low = middle + 1;
         sharedBelow = shared;
       } else {
@@ -67,7 +72,7 @@ export class PrefixQuotas {
     }
     // Every prefix of the key is also one of the last entry that is not above the key.
     let entry = low === 0 ? undefined : entries[low - 1];
-    while (entry !== undefined && entry.prefix.length > sharedBelow) {
+    while (entry !== undefined && entry.length > sharedBelow) {
       entry = entry.parent;
     }
     return entry;
@@ -90,9 +95,16 @@ export class PrefixQuotas {
     }
     const budget = { left: 0 };
     const usedBytes = this.liveBytesOf(prefix, budget);
-    const entry = { prefix: new Uint8Array(prefix), limitBytes, usedBytes, parent: this.find(prefix, 0, prefix.length) };
+    const entry = {
+      prefix: new Uint8Array(prefix),
+      length: prefix.length,
+      limitBytes,
+      usedBytes,
+      parent: this.find(prefix, 0, prefix.length),
+    };
     this.moveChildren(place, prefix, { from: entry.parent, to: entry });
     this.entries.splice(place, 0, entry);
+    this.names.splice(place, 0, byteString(prefix));
     return 2 - budget.left;
   }
 
@@ -102,6 +114,7 @@ export class PrefixQuotas {
     if (entry !== undefined) {
       this.sum.subtract(hashOf(prefix, entry.limitBytes).high, hasher.low, 0);
       this.entries.splice(place, 1);
+      this.names.splice(place, 1);
       this.moveChildren(place, prefix, { from: entry, to: entry.parent });
     }
   }
