@@ -14,6 +14,7 @@ import type { RunOptions, RunResult } from "../run-result.ts";
 import { OPERATOR_MEMBERS } from "../scenario/operator.ts";
 import { pick } from "../scenario/random.ts";
 import type { OperatorPlan, Scenario } from "../scenario/scenario.ts";
+import { demandFullPrefix, fillPrefix } from "./quotas.ts";
 import { found, grow, RUNBOOK } from "./runbooks.ts";
 import { Site } from "./site.ts";
 import { UserVisitors } from "./user-visitors.ts";
@@ -41,7 +42,7 @@ export async function runOperator(scenario: Scenario, plan: OperatorPlan, option
   if (scenario.users !== undefined) {
     new UserVisitors(site).start(scenario.users, seedPrng(scenario.seed ^ 0x05e5));
   }
-  await operate(site).catch((error: unknown) => monitor.fail(error));
+  await operate(site, scenario.workload.quotasPauseMs !== undefined).catch((error: unknown) => monitor.fail(error));
   trace.add(String(site.visitors.history.revision));
   return {
     scenario,
@@ -55,15 +56,21 @@ export async function runOperator(scenario: Scenario, plan: OperatorPlan, option
   };
 }
 
-async function operate(site: Site): Promise<void> {
+async function operate(site: Site, hasQuota: boolean): Promise<void> {
   const { visitors } = site;
   await found(site);
   await demandFailover(site);
   await grow(site);
+  if (hasQuota) {
+    await fillPrefix(site);
+  }
   for (const runbook of site.members.length >= OPERATOR_MEMBERS ? site.plan.runbooks : []) {
     await site.sleep(nextInt(site.prng, 0, 2) * nextInt(site.prng, 0, REST_MS_MAX));
     await RUNBOOK[runbook](site);
     site.say(`the runbook "${runbook}" is done`, runbook);
+    if (hasQuota) {
+      await demandFullPrefix(site, runbook);
+    }
   }
   for (const index of site.members) {
     await site.awaitReady(index);
