@@ -78,6 +78,20 @@ test("a long sorted range is sorted once, but a transaction keeps only one such"
   deepEqual(isKept, [true, false]);
 });
 
+test("a transaction that reads the past keeps it through a compaction", () => {
+  const store = filled(3, "old");
+  const past = { kind: "range", ...ALL, revision: store.revision } as const;
+  const txn = filled(3, "new", store).pinTxn({ compares: [], success: [past], failure: [] });
+  const chosen = runToEnd({ left: 0 }, txn.choose());
+  compact(store);
+  filled(3, "newer", store);
+  ok("reads" in chosen);
+  deepEqual(
+    chosen.reads.flatMap((range) => ("slices" in range ? textsOf(range.slices()) : [])),
+    ["00000old", "00001old", "00002old"],
+  );
+});
+
 test("pins that overlap do not keep history for ever", () => {
   const store = filled(10, "a");
   const first = pinned(store);
