@@ -7,7 +7,7 @@ import { drain } from "../testing/drain.ts";
 
 /** The cases that each seed must meet. */
 const SEEDS = new Map([
-  [23, ["set denied", "set inside another", "put refused", "txn refused", "removed", "listed"]],
+  [244, ["set denied", "set inside another", "put refused", "txn refused", "removed", "listed"]],
   [186, ["refused below level 14", "set", "put refused", "removed"]],
 ]);
 
