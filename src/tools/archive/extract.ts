@@ -41,7 +41,7 @@ export async function runExtract(job: Job): Promise<void> {
   }
   if (chosen.match === "older" && chosen.users.isEnabled && !isSet(flags, "allowOldUsers")) {
     throw new CliError(
-      `users, roles or quotas changed after ${isoTime(chosen.savedMs)}, and no base has that: revoked access or old limits would return`,
+      `users, roles or quotas changed after ${isoTime(chosen.savedMs)}, and no base has that: old limits or revoked access would return`,
       {
         exitCode: EXIT.io,
         hint: "--allow-old-users\nand repeat those changes before clients reach the restored cluster\nan archiver that still runs saves such a base when you stop it",
