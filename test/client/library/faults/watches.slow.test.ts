@@ -221,11 +221,12 @@ testOnBoth("watches", CHEAP_LOGINS, async (servers, t) => {
 
   await scene("a store that goes back behind the revision of a catchUp: live shows the new content", async ({ db, relay, other }) => {
     const live = await db.namespace("rewound/").live();
+    const asked = await db.namespace("rewound/").live();
     const opened = live.revision;
     for (let count = 0; count < 20; count++) {
       await other.put("elsewhere", "");
     }
-    await live.catchUp();
+    await Promise.all([live.catchUp(), asked.catchUp()]);
     relay.lose("everything");
     await servers.kill(0);
     rmSync(servers.cluster.server(0).dataDir, { recursive: true });
@@ -233,6 +234,8 @@ testOnBoth("watches", CHEAP_LOGINS, async (servers, t) => {
     await eventually("the revision at which the map was opened", async () => (await other.put("elsewhere", "")) >= opened);
     assert.ok((await other.put("rewound/key", "new")) < live.revision);
     relay.reset();
+    await asked.catchUp(); // etcd has kept its id, so only the revision tells
+    assert.equal(asked.get("key"), "new");
     await eventually("the map to follow", () => live.get("key") === "new");
   });
 
