@@ -5,8 +5,8 @@ import { PERMISSION_TYPES, type Permission } from "../../connect/wire.ts";
 import { textOf } from "../../terminal/output/text.ts";
 import { escapeJson } from "../keys/json-string.ts";
 
-/** A role's rights by their `rangeText`. etcd may have a range several times. */
-export type Rights = ReadonlyMap<string, Permission & { readonly isRepeated?: boolean }>;
+/** A role's rights by their `rangeText`. */
+export type Rights = ReadonlyMap<string, Permission>;
 
 export type Access = {
   /** The roles of each user. */
@@ -61,15 +61,16 @@ export function rangeText(range: Permission): string {
   return { key: `key: ${key}`, prefix: `prefix: ${key}`, from, range: `from: ${key}, to: ${end}` }[formOf(range)];
 }
 
-/** The rights of a role as a server lists them. */
+/** The rights of a role as a server lists them. etcd may have a range several times, and then allows what any of them does. */
 export function rightsByRange(listed: readonly Permission[]): Rights {
-  const groups = Map.groupBy(listed, rangeText).entries();
-  return new Map(groups.map(([range, same]) => [range, { ...same.reduce(widened), isRepeated: same.length > 1 }]));
-}
-
-/** A right to the same keys that also allows what `other` does. */
-export function widened(right: Permission, other: Permission = right): Permission {
-  return right.permType === other.permType ? right : { ...right, permType: PERMISSION_TYPES.indexOf("readwrite") };
+  const rights = new Map<string, Permission>();
+  for (const right of listed) {
+    const first = rights.getOrInsert(rangeText(right), right);
+    if (first.permType !== right.permType) {
+      rights.set(rangeText(right), { ...right, permType: PERMISSION_TYPES.indexOf("readwrite") });
+    }
+  }
+  return rights;
 }
 
 function sorted<T>(map: ReadonlyMap<string, T>): Array<[string, T]> {

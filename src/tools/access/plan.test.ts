@@ -83,7 +83,7 @@ class Store {
 }
 
 for (const kind of ["Synod", "etcd"]) {
-  test(`on ${kind} no kept right is missing after any step, also if an import is cut short and repeated`, () => {
+  test(`on ${kind} no kept right is missing after any step, and no other appears, also if an import is cut short and repeated`, () => {
     let keptCount = 0;
     for (let seed = 1; seed <= SEEDS; seed++) {
       const prng = seedPrng(seed);
@@ -92,6 +92,7 @@ for (const kind of ["Synod", "etcd"]) {
       // A script that grants all again leaves etcd with some ranges twice.
       before.roles.forEach((rights, name) => void rights.forEach((perm) => void store.apply([Roles.grantPermission, { name, perm }])));
       const kept = store.allowed().intersection(new Store(after).allowed());
+      const oldOrNew = store.allowed().union(new Store(after).allowed());
       keptCount += kept.size;
       const shuffled = (stage: readonly Step[]) =>
         stage.reduce<Step[]>((all, step, at) => all.toSpliced(nextInt(prng, 0, at + 1), 0, step), []);
@@ -99,6 +100,7 @@ for (const kind of ["Synod", "etcd"]) {
         for (const step of stagesBetween(store.access(), after).flatMap(shuffled).slice(0, stepsMax)) {
           store.apply(step);
           deepEqual([...kept.difference(store.allowed())], [], `seed ${seed}`);
+          deepEqual([...store.allowed().difference(oldOrNew)], [], `seed ${seed}`);
         }
       }
       deepEqual(settingsOf(store.access()), settingsOf(after), `seed ${seed}`);

@@ -16,7 +16,7 @@ import { documentText } from "../keys/document.ts";
 import { readWanted } from "../keys/transfer.ts";
 import { type Access, accessLines, type Rights, ROOT, rightsByRange, settingsOf } from "./access.ts";
 import { parseAccess } from "./file.ts";
-import { deposed, onlyIn, stagesBetween } from "./plan.ts";
+import { deposed, onlyIn, stagesBetween, withoutSpares } from "./plan.ts";
 
 /** Few, because the server hashes a password for each new user, and other clients' logins wait for that. */
 const CALLS_AT_ONCE = 8;
@@ -30,7 +30,7 @@ export async function runImport({ args: [file = "-"], flags, caller }: StoreJob)
   const text = await readWanted(file, flags, documentText);
   const before = await readAccess(caller);
   const wanted = parseAccess(text, prunes ? [] : before.roles.keys());
-  const after = prunes ? wanted : merged(before, wanted);
+  const after = withoutSpares(prunes ? wanted : merged(before, wanted));
   const [old, settings] = [settingsOf(before), settingsOf(after)];
   if (settings.size === 0 && old.size > 0) {
     throw badInput("the input has no entries, so --prune would delete all users, roles and quotas", "synod auth export");

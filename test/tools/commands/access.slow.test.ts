@@ -86,6 +86,14 @@ testOnBoth("users and roles from a file", CHEAP_LOGINS, async (servers, t) => {
     equal(await output("auth export"), FILE.replace("ci: [root]", "ci: [idle]"));
   });
 
+  await t.test("a spare role that an interrupted import left is deleted, also without --prune", async () => {
+    const [plain, spare] = [await output("auth export"), `import-${crypto.randomUUID()}`];
+    await output(`role add ${spare}`);
+    await output(`user grant-role ada ${spare}`);
+    equal(await output("auth import", "{}"), `~ user ada = [a, ${spare}] → [a]\n- role ${spare} = 0 rights\n`);
+    equal(await output("auth export"), plain);
+  });
+
   await t.test("quotas come and go on Synod, and etcd changes nothing for a file that has any", async () => {
     const plain = await output("auth export");
     const quotas = 'quotas:\n  t/a/: 100MiB\n  "\\udce9/": 1000001B\n';
