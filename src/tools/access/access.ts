@@ -15,6 +15,8 @@ export type Access = {
   readonly roles: ReadonlyMap<string, Rights>;
   /** Bytes by prefix. */
   readonly quotas: ReadonlyMap<string, number>;
+  /** False for a store that knows no quotas, and for a file without their section. */
+  readonly knowsQuotas: boolean;
 };
 
 export const ROOT = "root";
@@ -25,12 +27,12 @@ const KEY_LENGTH_MAX = 1000;
 const UNITS = { TiB: 2 ** 40, TB: 1e12, GiB: 2 ** 30, GB: 1e9, MiB: 2 ** 20, MB: 1e6, KiB: 2 ** 10, KB: 1e3 };
 
 /** The lines of the file. The user root comes last and --prune requires it, so an export that was cut off deletes nothing. */
-export function accessLines({ users, roles, quotas }: Access): readonly string[] {
+export function accessLines({ users, roles, quotas, knowsQuotas }: Access): readonly string[] {
   const rightLines = (rights: Rights): string[] =>
     sorted(rights).map(([range, { permType }]) => `    - { allow: ${PERMISSION_TYPES[permType]}, ${range} }`);
   const rootLast = sorted(users).sort(([a], [b]) => Number(a === ROOT) - Number(b === ROOT));
   return [
-    ...(quotas.size > 0 ? ["quotas:"] : []),
+    ...(knowsQuotas ? ["quotas:"] : []),
     ...sorted(quotas).map(([prefix, bytes]) => `${keyText(prefix)} ${sizeText(bytes)}`),
     "roles:",
     ...sorted(roles).flatMap(([name, rights]) => [keyText(name) + (rights.size > 0 ? "" : " []"), ...rightLines(rights)]),

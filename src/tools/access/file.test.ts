@@ -48,7 +48,10 @@ test("ranges have etcd's bytes", () => {
 test("the example of --help, long names and the roles of the store are read", () => {
   equal(settingsOf(parseAccess(EXAMPLE)).size, 6);
   const users = new Map([["n".repeat(2000), ["other"]]]);
-  deepEqual(parseAccess(accessLines({ users, roles: new Map(), quotas: new Map() }).join("\n"), ["other"]).users, users);
+  deepEqual(
+    parseAccess(accessLines({ users, roles: new Map(), quotas: new Map(), knowsQuotas: false }).join("\n"), ["other"]).users,
+    users,
+  );
 });
 
 const right = (fields: string): string => `roles:\n  r:\n    - { allow: read, key: k }\n    - { ${fields} }`;

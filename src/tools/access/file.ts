@@ -22,16 +22,13 @@ export function parseAccess(text: string, otherRoles: Iterable<string> = []): Ac
     const sections = byKey(readYamlTrees(text), SECTIONS);
     const section = <T>(name: string, read: (field: YamlField) => T): Map<string, T> => {
       const top = sections.get(name);
-      return new Map(
-        top &&
-          byKey(fieldsOf(top))
-            .entries()
-            .map(([key, field]) => [key, read(field)]),
-      );
+      const fields = byKey(top === undefined ? [] : fieldsOf(top));
+      return new Map(fields.entries().map(([key, field]) => [key, read(field)]));
     };
     const roles = section("roles", rightsOf);
     const known = new Set([ROOT, ...roles.keys(), ...otherRoles]);
-    return { roles, users: section("users", (user) => rolesOf(user, known)), quotas: section("quotas", limitOf) };
+    const users = section("users", (user) => rolesOf(user, known));
+    return { users, roles, quotas: section("quotas", limitOf), knowsQuotas: sections.has("quotas") };
   } catch (error) {
     throw error instanceof YamlError ? badInput(`line ${error.line}: ${error.message}`, `a file in this form:\n${EXAMPLE}`) : error;
   }

@@ -19,7 +19,7 @@ function randomAccess(prng: Prng): Access {
   const rights = () => some(RANGES, 0.3).map((range) => ({ ...range, permType: nextInt(prng, 0, 3) }));
   const roles = new Map(some(["r", "s", "t"], 0.8).map((name) => [name, new Map(rights().map((right) => [rangeText(right), right]))]));
   const users = new Map(some(["u", "v", "w"], 0.8).map((name) => [name, some([...roles.keys()], 0.5)]));
-  return { users, roles, quotas: new Map() };
+  return { users, roles, quotas: new Map(), knowsQuotas: false };
 }
 
 class Store {
@@ -78,6 +78,7 @@ class Store {
       users: new Map(this.users.entries().map(([name, held]) => [name, [...held]])),
       roles: new Map(this.roles.entries().map(([name, rights]) => [name, rightsByRange(rights)])),
       quotas: new Map(),
+      knowsQuotas: false,
     };
   }
 }
@@ -116,6 +117,7 @@ test("a range that etcd has twice is narrowed in both places", () => {
     users: new Map(),
     roles: new Map([["r", rightsByRange(rights)]]),
     quotas: new Map(),
+    knowsQuotas: false,
   });
   const store = new Store(accessWith(right(0, "b"), right(2, "c")), true);
   store.apply([Roles.grantPermission, { name: "r", perm: right(2, "c") }]);

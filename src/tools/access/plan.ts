@@ -42,12 +42,12 @@ export function stagesBetween(before: Access, after: Access): ReadonlyArray<read
 }
 
 /** An interrupted import can leave spare roles. They must not outlive the next one, which may revoke what they allow. */
-export function withoutSpares({ users, roles, quotas }: Access): Access {
+export function withoutSpares(access: Access): Access {
   const isLasting = (role: string): boolean => !SPARE_NAME.test(role);
   return {
-    users: new Map(users.entries().map(([name, held]) => [name, held.filter(isLasting)])),
-    roles: new Map(roles.entries().filter(([name]) => isLasting(name))),
-    quotas,
+    ...access,
+    users: new Map(access.users.entries().map(([name, held]) => [name, held.filter(isLasting)])),
+    roles: new Map(access.roles.entries().filter(([name]) => isLasting(name))),
   };
 }
 

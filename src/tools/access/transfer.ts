@@ -30,9 +30,9 @@ export async function runImport({ args: [file = "-"], flags, caller }: StoreJob)
   const text = await readWanted(file, flags, documentText);
   const before = await readAccess(caller);
   const wanted = parseAccess(text, prunes ? [] : before.roles.keys());
-  const after = withoutSpares(prunes ? wanted : merged(before, wanted));
+  const after = withoutSpares(merged(before, wanted, prunes));
   const [old, settings] = [settingsOf(before), settingsOf(after)];
-  if (settings.size === 0 && old.size > 0) {
+  if (prunes && settingsOf(wanted).size === 0 && old.size > 0) {
     throw badInput("the input has no entries, so --prune would delete all users, roles and quotas", "synod auth export");
   }
   checkRoot(caller, before, after);
@@ -41,6 +41,9 @@ export async function runImport({ args: [file = "-"], flags, caller }: StoreJob)
   }
   if (after.quotas.size > PREFIX_QUOTAS_MAX) {
     throw badInput(`the store would have ${after.quotas.size} quotas; the limit is ${PREFIX_QUOTAS_MAX}`, "quotas on shorter prefixes");
+  }
+  if (prunes && !wanted.knowsQuotas && before.quotas.size > 0) {
+    note(`Not pruned: ${counted(before.quotas.size, "quota")}, because the file has no line 'quotas:'.`);
   }
   const changes = [...settings.keys(), ...onlyIn(old, settings)]
     .map((key) => ({ key, before: old.get(key), after: settings.get(key) }))
@@ -56,11 +59,13 @@ export async function runImport({ args: [file = "-"], flags, caller }: StoreJob)
   return EXIT.ok;
 }
 
-function merged(before: Access, wanted: Access): Access {
+/** A file from etcd cannot list quotas, so it prunes none. */
+function merged(before: Access, wanted: Access, prunes: boolean): Access {
   return {
-    users: new Map([...before.users, ...wanted.users]),
-    roles: new Map([...before.roles, ...wanted.roles]),
-    quotas: new Map([...before.quotas, ...wanted.quotas]),
+    users: prunes ? wanted.users : new Map([...before.users, ...wanted.users]),
+    roles: prunes ? wanted.roles : new Map([...before.roles, ...wanted.roles]),
+    quotas: prunes && wanted.knowsQuotas ? wanted.quotas : new Map([...before.quotas, ...wanted.quotas]),
+    knowsQuotas: before.knowsQuotas,
   };
 }
 
@@ -79,7 +84,7 @@ function checkRoot({ login, proofs }: Caller, before: Access, after: Access): vo
   }
 }
 
-async function readAccess(caller: Caller): Promise<Access & { readonly knowsQuotas: boolean }> {
+async function readAccess(caller: Caller): Promise<Access> {
   const users = new Map<string, readonly string[]>();
   const roles = new Map<string, Rights>();
   await forEach((await caller.read(Users.list, {})).users, async (name) => {

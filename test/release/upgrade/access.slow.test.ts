@@ -17,18 +17,18 @@ test("auth import refuses quotas below their level, and names the step", { skip:
       writeFileSync(file, text);
       return run(cluster, "auth", "import", file, "--prune");
     };
-    const isRefused = async (): Promise<void> => {
+    const isRefused = async (exported: string): Promise<void> => {
       await succeeds(importing(PLAIN));
       const { status, stderr } = await importing(WITH_QUOTA);
       equal(status, 1);
       match(stderr, /^Error: .*synod upgrade finish/s);
-      equal(await succeeds(run(cluster, "auth", "export")), PLAIN);
+      equal(await succeeds(run(cluster, "auth", "export")), exported);
     };
-    await isRefused();
+    await isRefused(PLAIN);
     await cluster.server(0).stop();
     start(0, "new");
     await cluster.awaitCoordinator();
-    await isRefused();
+    await isRefused(`quotas:\n${PLAIN}`);
     await succeeds(run(cluster, "upgrade", "finish"));
     await succeeds(importing(WITH_QUOTA));
     equal(await succeeds(run(cluster, "auth", "export")), WITH_QUOTA);

@@ -38,6 +38,7 @@ function commandsOn(servers: Servers, login: readonly string[] = ["--user", `roo
 
 testOnBoth("users and roles from a file", CHEAP_LOGINS, async (servers, t) => {
   const { run, output } = commandsOn(servers);
+  const noQuotas = servers.kind === "etcd" ? "" : "quotas:\n";
   const logIn = (name: string, password: string) => servers.ask<{ token: string }>(0, "auth/authenticate", { name, password });
 
   await t.test("root is not made without a password", async () => {
@@ -51,7 +52,7 @@ testOnBoth("users and roles from a file", CHEAP_LOGINS, async (servers, t) => {
     match(dry.stdout, /^\+ role a \{ prefix: t\/a\/ \} = readwrite\n(.*\n)*~ user root = \[\] → \[root\]\n$/m);
     equal(await output("auth import", FILE), dry.stdout);
     await output("auth enable");
-    equal(await output("auth export"), FILE);
+    equal(await output("auth export"), noQuotas + FILE);
     match(await output("user get root --detail"), /Role root/);
     equal(await output("auth import --prune", FILE), "");
     equal(await output("auth import --prune --dry-run --exit-code", FILE), "");
@@ -78,12 +79,12 @@ testOnBoth("users and roles from a file", CHEAP_LOGINS, async (servers, t) => {
       equal((await run("auth import --prune", cut)).status, 3, cut);
     }
     match((await run("auth import --prune", "users: {ada: [a], root: [root]}\n")).stderr, /line 1: 'a' is not among the roles/);
-    equal(await output("auth export"), FILE);
+    equal(await output("auth export"), noQuotas + FILE);
   });
 
   await t.test("without --prune only the users and roles of the file change", async () => {
     equal(await output("auth import", "users: {ci: [idle]}"), "~ user ci = [root] → [idle]\n");
-    equal(await output("auth export"), FILE.replace("ci: [root]", "ci: [idle]"));
+    equal(await output("auth export"), noQuotas + FILE.replace("ci: [root]", "ci: [idle]"));
   });
 
   await t.test("a spare role that an interrupted import left is deleted, also without --prune", async () => {
@@ -97,13 +98,15 @@ testOnBoth("users and roles from a file", CHEAP_LOGINS, async (servers, t) => {
   await t.test("quotas come and go on Synod, and etcd changes nothing for a file that has any", async () => {
     const plain = await output("auth export");
     const quotas = 'quotas:\n  t/a/: 100MiB\n  "\\udce9/": 1000001B\n';
-    const file = quotas + plain.replace("ci: [idle]", "ci: []");
+    const file = quotas + FILE.replace("ci: [root]", "ci: []");
     if (servers.kind === "etcd") {
       match((await run("auth import", file)).stderr, /knows no quotas.*\ntry: .*\n.*move to Synod/);
       equal(await output("auth export"), plain);
+      equal(await output("auth import --prune", `quotas:\n${plain}`), "");
       return;
     }
     await output("auth import", file);
+    match((await run("auth import --prune", file.replace(quotas, ""))).stderr, /^Not pruned: 2 quotas/);
     equal(await output("auth export"), file);
     equal(JSON.parse(await output("quota list t/ -w json"))[0].limitBytes, 100 * 2 ** 20);
     equal(await output("auth import", "quotas: {t/a/: 1.5 GiB}"), "~ quota t/a/ = 100MiB → 1536MiB\n");
