@@ -35,7 +35,8 @@ function isSlowToConnect(error: unknown): boolean {
   return hasCode(error, "connection") && causeCodesOf(error).some((code) => code === TOO_SLOW || code === LOOKING_UP);
 }
 
-function isBlockedByData(error: unknown): boolean {
+/** Whether a lock or an election has met a key that will never expire. */
+export function isBlockedByData(error: unknown): boolean {
   return causeCodesOf(error).includes(DATA_IN_QUEUE);
 }
 

@@ -1,7 +1,7 @@
 /** One try of one job: runs its handler, and finds the move that ends the claim. A job whose work may be unfinished is never completed. */
 import type { Job, Transaction } from "../api.ts";
 import { StoreError } from "../error.ts";
-import { isRefusedForNow } from "../outlast.ts";
+import { isBlockedByData, isRefusedForNow } from "../outlast.ts";
 import { runtime } from "../runtime.ts";
 import type { Scope } from "../scope.ts";
 import { type Guard, GuardLost } from "../store/commit.ts";
@@ -114,7 +114,8 @@ export class JobRun<V> {
       return request ?? complete(place);
     }
     const { error, isTimeout } = failure;
-    if (isRefusedForNow(error)) {
+    // A lock that data blocks has the wrong name, and waiting does not mend that.
+    if (isRefusedForNow(error) && !isBlockedByData(error)) {
       this.report("waits again, because the store refuses its writes", error);
       return postpone(place, task.pauseMsAfterRefusal());
     }

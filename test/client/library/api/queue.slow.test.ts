@@ -398,6 +398,15 @@ testCases("the work queue", {
     match(reports(events, "bad-value").join("\n"), /^the key '.*' is no job.*$/);
   },
 
+  async "a handler that locks a name with data under it fails, and is not put off for ever"(db) {
+    const queue = db.queue("q");
+    await db.put("orders/1", "data");
+    await queue.add("");
+    await using _ = worker(queue, () => db.lock("orders"), { tries: 1 });
+    await eventually("the failure", async () => (await queue.count()).failed === 1);
+    match((await queue.failed().toArray())[0]?.error ?? "", /would hold this lock for ever/);
+  },
+
   async "a worker that is stopped during an outage begins no further job"(_, { client, servers }) {
     const relay = await servers.relay();
     await using cut = connect(relay.endpoint, { timeoutMs: PATIENCE_MS });
