@@ -405,6 +405,10 @@ function auditSettings(
     const given = auditPrefixes === null ? "audit_writes is true" : "audit_prefixes is set";
     throw new SettingError(`${given} and audit_log is not set`, "audit_log:'FILE'");
   }
+  const pattern = auditPrefixes?.find((prefix) => prefix.endsWith("*"));
+  if (pattern !== undefined) {
+    throw new SettingError(`audit_prefixes has '${pattern}', but a prefix is no pattern`, "the same without the *");
+  }
   return { auditLog, auditPrefixes };
 }
 

@@ -170,6 +170,7 @@ const REFUSED: Readonly<Record<string, RegExp>> = {
   "--auth-token jwt,sign-method=RS1,pub-key=k": /^jwt_method \(--auth-token sign-method\) is 'RS1'/,
   "--name a --audit-writes true": /audit_log is not set/,
   "--name a --audit-prefixes app/": /audit_prefixes is set and audit_log is not/,
+  "--name a --audit-log log --audit-prefixes a/,b/*": /audit_prefixes has 'b\/\*', but a prefix is no pattern/,
   [`--listen-peer-urls unix://a:1 --name a ${TWO}`]: /begins with unix:\/\/, which is not part of an address here/,
   "--name a --initial-cluster a=unix://a:1,b=unix://b:1": /begins with unix:\/\/, which is not part of an address here/,
   "--listen-peer-urls ,": /not an http or https URL/,
