@@ -1,5 +1,6 @@
 /** The callers' certificates in `synod top --by caller`. */
 import { stillUsed, type Use } from "../../api/operator/certificates.ts";
+import { formatDuration } from "../../base/quantities.ts";
 import { renderTextTable } from "../../terminal/output/table.ts";
 import { printable } from "../../terminal/output/text.ts";
 import type { Sample } from "./source.ts";
@@ -31,7 +32,7 @@ export async function certificateLines(sample: Sample, rowsMax: number): Promise
       new Date(Number(expiresMs)).toISOString().slice(0, 10),
       authority.slice(0, FINGERPRINT_CHARACTERS),
       printable(host),
-      connections > 0 ? "now" : agoText(Date.now() - Number(lastMs)),
+      connections > 0 ? "now" : `${formatDuration(Math.max(0, Date.now() - Number(lastMs)))} ago`,
       printable(issuer),
     ]);
   const table = await renderTextTable(["CERTIFICATE", "EXPIRES", "CA", "FROM", "CONNECTED", "ISSUER"], rows, []);
@@ -41,11 +42,6 @@ export async function certificateLines(sample: Sample, rowsMax: number): Promise
 
 export function certificateNotes({ uses = [] }: Sample): readonly string[] {
   return uses.some(({ moreCertificates }) => moreCertificates) ? ["There are too many certificates and hosts to list them all."] : [];
-}
-
-function agoText(ms: number): string {
-  const minutes = Math.max(0, Math.floor(ms / 60_000));
-  return minutes < 120 ? `${minutes} min ago` : `${Math.floor(minutes / 60)} h ago`;
 }
 
 function usedIn({ uses = [] }: Sample): readonly Use[] {
