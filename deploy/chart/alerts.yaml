@@ -129,7 +129,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The certificate of a client of {{ $labels.job }} expires within 14 days, or has expired."
-          description: "`synod top --by caller` says whose it is. Renew it, and let its program connect anew."
+          description: >-
+            `synod top --by caller` says whose it is. Renew it, and let its program connect anew. If top lists none that expires,
+            it was renewed, and the alert ends within 26 hours.
       - alert: SynodFrequentElections
         # A rolling restart may move the coordinator once for each server.
         expr: increase(synod_coordinator_changes_total[15m]) > synod_voters + 1
