@@ -240,7 +240,7 @@ export class Model {
         this.refusedBytes = 0;
         return { kind: "quotaSet", revision };
       case "setPrefixQuota":
-        this.users.revision += this.prefixQuotas.set(command.prefix, command.limitBytes) ? 1 : 0;
+        this.users.revision += this.prefixQuotas.set(command.prefix, command.limitBytes, this.pairs) ? 1 : 0;
         return { kind: "quotaSet", revision };
       case "setAlarm":
       case "setFence":

@@ -1,4 +1,4 @@
-/** The quotas of prefixes in the reference model. It keeps only their limits, and sums the pairs whenever it needs their use. */
+/** The quotas of prefixes in the reference model. It keeps only what was set, and sums the pairs whenever it needs their use. */
 import { PREFIX_QUOTAS_MAX } from "../../src/core/kv/limits.ts";
 import type { Operation, Pair } from "../../src/core/kv/model.ts";
 import { reserveAbove, weighWrites } from "./reserve.ts";
@@ -10,6 +10,8 @@ export type Quota = Limit & { readonly usedBytes: number };
 
 export class PrefixQuotas {
   private readonly byName = new Map<string, Limit>();
+  /** What each prefix held when its limit last changed. */
+  private readonly heldBytes = new Map<string, number>();
 
   /** In the order of their prefixes. */
   get limits(): readonly Limit[] {
@@ -17,15 +19,16 @@ export class PrefixQuotas {
   }
 
   /** Without a limit, it removes the quota. Returns whether anything has changed. */
-  set(prefix: Uint8Array, limitBytes: number | undefined): boolean {
+  set(prefix: Uint8Array, limitBytes: number | undefined, pairs: readonly Pair[]): boolean {
     const name = nameOf(prefix);
     const before = this.byName.get(name)?.limitBytes;
     if (limitBytes === undefined) {
       this.byName.delete(name);
     } else if (this.byName.size === PREFIX_QUOTAS_MAX && !this.byName.has(name)) {
       throw new Refused("too-many-quotas");
-    } else {
+    } else if (limitBytes !== before) {
       this.byName.set(name, { prefix, limitBytes });
+      this.heldBytes.set(name, bytesUnder(prefix, pairs));
     }
     return limitBytes !== before;
   }
@@ -39,7 +42,8 @@ export class PrefixQuotas {
       const own = writes.filter(({ key }) => beginsWith(key, prefix));
       const { growth, eighths } = weighWrites(own, (key) => pairs.find((pair) => nameOf(pair.key) === nameOf(key)));
       const size = bytesUnder(prefix, pairs) + growth;
-      if (growth > 0 && size > limitBytes + (reserveAbove(limitBytes) * eighths) / 8) {
+      const reserveFrom = eighths >= 7 ? Math.max(limitBytes, this.heldBytes.get(nameOf(prefix)) ?? 0) : limitBytes;
+      if (growth > 0 && size > reserveFrom + (reserveAbove(reserveFrom) * eighths) / 8) {
         throw new Refused("prefix-full", limitBytes, size, prefix);
       }
     }

@@ -51,7 +51,7 @@ test("a tenant is added, fills its quota without harm to another, and is removed
       doesNotMatch(await operator.run(`synod quota list ${AS_RED.replaceAll("red", "shop")}`), /red/);
     });
 
-    await t.test("its backlog fills it, the others go on, and a worker drains it", async () => {
+    await t.test("its backlog fills it, the others go on, and a worker drains it, even under a lowered quota", async () => {
       const queue = red.queue("teams/red/jobs");
       let added = 0;
       await rejects(
@@ -64,12 +64,14 @@ test("a tenant is added, fills its quota without harm to another, and is removed
       );
       await shop.put("shop/large", "v".repeat(1_000_000));
       equal(await operator.run("synod alarm list"), "");
+      await operator.run("synod quota set teams/red/ 100KiB");
       let done = 0;
       const stop = new AbortController();
       const working = queue.work(() => void done++, { signal: stop.signal });
       await until("an empty queue", async () => (done === added && (await queue.status()).running === 0) || null);
       stop.abort();
       await rejects(working, { name: "AbortError" });
+      await operator.run("synod quota set teams/red/ 1MiB");
       await queue.add("room again");
     });
 

@@ -51,6 +51,11 @@ export function isBeyond(quotaBytes: number, usedBytes: number, { bytes, reserve
   return bytes > 0 && usedBytes + bytes > quotaBytes + reserveShare * reserveOf(quotaBytes);
 }
 
+/** Whether a growth is only that of a move without data, or of a holder's key. */
+export function isSmallStep({ reserveShare }: Growth): boolean {
+  return reserveShare >= RESERVE_SHARES.holderKey;
+}
+
 export function growthOfGrant(ttlSeconds: number): Growth {
   const kind = ttlSeconds <= SHORT_LEASE_SECONDS_MAX ? "shortLease" : "longLease";
   return { bytes: LEASE_OVERHEAD_BYTES, reserveShare: RESERVE_SHARES[kind] };

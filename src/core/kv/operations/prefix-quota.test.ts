@@ -71,6 +71,23 @@ test("a lock's key and a move may use the prefix's reserve, and no more", () => 
   equal(usedBy(store, "a/"), 208);
 });
 
+test("a quota far below the use leaves a reserve above that use to locks and moves alone, also after a snapshot", () => {
+  const original = Store.empty();
+  run(original, putOf("a/k1", 900));
+  run(original, { kind: "grantLease", lease: leaseId(1n), ttlSeconds: 10 });
+  run(original, quota("a/", 1));
+  const lock = (name: string) => ({ ...putOf(`a/${name}/1`), lease: leaseId(1n) });
+  equal(outcomeOf(run(original, lock("0"))), "ok");
+  run(original, quota("a/", 1)); // the same limit again gives no more room
+  for (const store of [restoreFrom(chunksOf(original.openReadView())), original]) {
+    equal(outcomeOf(run(store, putOf("a/k2"))), "prefix-full");
+    equal(outcomeOf(run(store, txn(del("a/k1"), putOf("a/k2", 920)))), "prefix-full");
+    equal(outcomeOf(run(store, txn(del("a/k1"), putOf("a/running/k1", 900)))), "ok");
+    const locks = [..."123456789"].filter((name) => outcomeOf(run(store, lock(name))) === "ok");
+    equal(locks.length, 7);
+  }
+});
+
 test("only root sets a quota, and only a reader of the whole prefix learns of it, also in a repeated reply", () => {
   const store = storeWith({ ann: [permit("readwrite", "t/a/", "t/a0")], bob: [permit("readwrite", "t/", "t0")] });
   equal(outcomeOf(runAs(store, idOf(store, "bob"), quota("t/", 0))), "permission-denied");

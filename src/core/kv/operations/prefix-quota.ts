@@ -6,9 +6,9 @@ import { checkRange } from "../auth/rights.ts";
 import { type KvError, kvError } from "../error.ts";
 import { PREFIX_QUOTAS_MAX, VERSION_OVERHEAD_BYTES } from "../limits.ts";
 import { prefixEnd, revision } from "../model.ts";
-import type { PrefixQuota } from "../versions/prefix-quotas.ts";
+import type { QuotaEntry } from "../versions/prefix-quotas.ts";
 import { type ApplyContext, refusal } from "./context.ts";
-import { isBeyond, type Write } from "./growth.ts";
+import { isBeyond, isSmallStep, type Write } from "./growth.ts";
 import type { Reply } from "./reply.ts";
 
 /** What decides whether there is room for a command's writes. */
@@ -21,6 +21,10 @@ export type Space = Pick<ApplyContext, "mvcc" | "quota" | "rules" | "auth" | "ca
 export function applyPrefixQuota({ mvcc, auth, budget }: ApplyContext, prefix: Uint8Array, limitBytes: number | undefined): Reply {
   const { quotas } = mvcc;
   const limitBefore = quotas.get(prefix)?.limitBytes;
+  const done = { kind: "quotaSet", revision: revision(mvcc.visibleRevision) } as const;
+  if (limitBytes === limitBefore) {
+    return done;
+  }
   if (limitBytes === undefined) {
     quotas.remove(prefix);
   } else if (quotas.all.length < PREFIX_QUOTAS_MAX || limitBefore !== undefined) {
@@ -28,18 +32,17 @@ export function applyPrefixQuota({ mvcc, auth, budget }: ApplyContext, prefix: U
   } else {
     return refusal(mvcc, kvError("too-many-quotas"));
   }
-  if (limitBytes !== limitBefore) {
-    auth.revision++;
-  }
-  return { kind: "quotaSet", revision: revision(mvcc.visibleRevision) };
+  auth.revision++;
+  return done;
 }
 
 /** Admits or refuses all writes of one command together. Prefixes come first, so that a write beyond its own quota never makes the store full. */
 export function admitWrites(space: Space, writes: readonly Write[]): KvError | undefined {
   for (const [prefixQuota, own] of space.mvcc.quotas.all.length === 0 ? [] : byTightQuota(space, writes)) {
     const growth = space.quota.growthOf(own);
-    if (isBeyond(prefixQuota.limitBytes, prefixQuota.usedBytes, growth)) {
-      const { prefix, limitBytes, usedBytes } = prefixQuota;
+    const { prefix, limitBytes, usedBytes, excessBytes } = prefixQuota;
+    // A limit may be set far below the use. Workers and locks then have their reserve above that use, or no queue there could drain.
+    if (isBeyond(limitBytes + (isSmallStep(growth) ? excessBytes : 0), usedBytes, growth)) {
       return shownTo(space, { ...kvError("prefix-full", limitBytes, usedBytes + growth.bytes), prefix });
     }
   }
@@ -47,12 +50,12 @@ export function admitWrites(space: Space, writes: readonly Write[]): KvError | u
 }
 
 /** The quotas that the writes may exceed, each with the writes to its keys. The others need no search for the versions that are replaced. */
-function byTightQuota({ mvcc }: Space, writes: readonly Write[]): ReadonlyMap<PrefixQuota, readonly Write[]> {
+function byTightQuota({ mvcc }: Space, writes: readonly Write[]): ReadonlyMap<QuotaEntry, readonly Write[]> {
   const added = writes.reduce(
     (sum, write) => sum + (write.kind === "put" ? write.key.length + write.value.length + VERSION_OVERHEAD_BYTES : 0),
     0,
   );
-  const groups = new Map<PrefixQuota, Write[]>();
+  const groups = new Map<QuotaEntry, Write[]>();
   for (const write of writes) {
     for (let entry = mvcc.quotas.find(write.key, 0, write.key.length); entry !== undefined; entry = entry.parent) {
       if (entry.usedBytes + added > entry.limitBytes) {

@@ -9,7 +9,7 @@ import type { Hash64 } from "../../../base/hash64.ts";
 import type { AuthTable } from "../auth/auth-table.ts";
 import { type AuthItem, writeItem } from "../auth/codec.ts";
 import { IndexCursor } from "../index/index-cursor.ts";
-import type { PrefixQuota, ReadView } from "../kv-store.ts";
+import type { ReadView } from "../kv-store.ts";
 import type { LeaseImage } from "../leases/lease-table.ts";
 import { SNAPSHOT_CHUNK_BYTES, VERSION_OVERHEAD_BYTES } from "../limits.ts";
 import { FIRST_KEY, OPEN_END, type Pin, type Revision, revision, type SessionId } from "../model.ts";
@@ -19,6 +19,7 @@ import type { SessionImage, SessionTable } from "../sessions/session-table.ts";
 import { type Gap, readNote, type ValuePlace } from "../versions/left-values.ts";
 import type { Mvcc } from "../versions/mvcc.ts";
 import { NumberTable } from "../versions/number-table.ts";
+import type { QuotaEntry } from "../versions/prefix-quotas.ts";
 import { NO_ROW, type Row, TOMBSTONE } from "../versions/versions.ts";
 import {
   CHUNK_KIND,
@@ -77,7 +78,7 @@ export class SnapshotView implements ReadView {
   private readonly hasUsers: boolean;
   private readonly hasBeats: boolean;
   private readonly authItems: Iterable<AuthItem>;
-  private readonly quotas: readonly PrefixQuota[];
+  private readonly quotas: readonly QuotaEntry[];
   private readonly budget: Budget = { left: 0 };
   private readonly chunks: Chunks;
   private readonly ordinals = new Ordinals();
@@ -102,7 +103,7 @@ export class SnapshotView implements ReadView {
     this.hasUsers = !source.auth.isUnused;
     this.hasBeats = this.leases.beats > 0;
     this.authItems = source.auth.items();
-    this.quotas = mvcc.quotas.all.map(({ prefix, limitBytes, usedBytes }) => ({ prefix, limitBytes, usedBytes }));
+    this.quotas = [...mvcc.quotas.all];
     this.pin = mvcc.pin(mvcc.compactedRevision);
     this.writer.u8(CHUNK_KIND.records);
     this.writeHeader();
@@ -298,9 +299,13 @@ export class SnapshotView implements ReadView {
   }
 
   private *writeQuotas(): Chunks {
-    for (const { prefix, limitBytes } of this.quotas) {
+    for (const { prefix, limitBytes, excessBytes } of this.quotas) {
       yield* this.makeRoom(VERSION_FIELDS_BYTES + prefix.length);
-      this.writer.u8(RECORD_TAG.prefixQuota).bytes(prefix).varint(limitBytes);
+      if (excessBytes === 0) {
+        this.writer.u8(RECORD_TAG.prefixQuota).bytes(prefix).varint(limitBytes);
+      } else {
+        this.writer.u8(RECORD_TAG.exceededQuota).bytes(prefix).varint(limitBytes).varint(excessBytes);
+      }
       this.budget.left -= 0.2;
       if (this.budget.left <= 0) {
         yield undefined;

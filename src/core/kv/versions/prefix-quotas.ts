@@ -17,8 +17,10 @@ export type QuotaEntry = {
   readonly prefix: Uint8Array;
   /** That of the prefix, without a visit to it. */
   readonly length: number;
-  limitBytes: number;
+  readonly limitBytes: number;
   usedBytes: number;
+  /** By how much the use exceeded the limit when that was set. */
+  readonly excessBytes: number;
   /** The entry with the longest prefix that this one's begins with. */
   parent: QuotaEntry | undefined;
 };
@@ -26,7 +28,7 @@ export type QuotaEntry = {
 const hasher = new ItemHasher();
 
 export class PrefixQuotas {
-  /** Of prefixes and limits. The used bytes follow from the keys, so neither the state hash nor a snapshot holds them. */
+  /** Of prefixes, limits and excesses. The used bytes follow from the keys, so neither the state hash nor a snapshot holds them. */
   readonly sum = new HashSum();
   private readonly entries: QuotaEntry[] = [];
   /** The entries' prefixes as byte strings. A step of the search costs one cache miss in these, and three in an entry. */
@@ -38,7 +40,7 @@ export class PrefixQuotas {
   }
 
   /** In the order of their prefixes. The list and its items change with the store. */
-  get all(): readonly PrefixQuota[] {
+  get all(): readonly Readonly<QuotaEntry>[] {
     return this.entries;
   }
 
@@ -83,16 +85,9 @@ export class PrefixQuotas {
     return new IndexCursor(this.index, prefix, prefixEnd(prefix)).liveBytes(budget);
   }
 
-  /** Adds a quota, or changes its limit. Returns the work done. */
-  set(prefix: Uint8Array, limitBytes: number): number {
-    const place = this.placeOf(prefix);
-    const old = this.entryAt(place, prefix);
-    this.sum.add(hashOf(prefix, limitBytes).high, hasher.low, 0);
-    if (old !== undefined) {
-      this.sum.subtract(hashOf(prefix, old.limitBytes).high, hasher.low, 0);
-      old.limitBytes = limitBytes;
-      return 1;
-    }
+  /** Adds a quota, or changes its limit. Only a snapshot gives `excessBytes`. Returns the work done. */
+  set(prefix: Uint8Array, limitBytes: number, excessBytes?: number): number {
+    this.remove(prefix);
     const budget = { left: 0 };
     const usedBytes = this.liveBytesOf(prefix, budget);
     const entry = {
@@ -100,11 +95,14 @@ export class PrefixQuotas {
       length: prefix.length,
       limitBytes,
       usedBytes,
+      excessBytes: excessBytes ?? Math.max(0, usedBytes - limitBytes),
       parent: this.find(prefix, 0, prefix.length),
     };
+    const place = this.placeOf(prefix);
     this.moveChildren(place, prefix, { from: entry.parent, to: entry });
     this.entries.splice(place, 0, entry);
     this.names.splice(place, 0, byteString(prefix));
+    this.sum.add(hashOf(entry).high, hasher.low, 0);
     return 2 - budget.left;
   }
 
@@ -112,7 +110,7 @@ export class PrefixQuotas {
     const place = this.placeOf(prefix);
     const entry = this.entryAt(place, prefix);
     if (entry !== undefined) {
-      this.sum.subtract(hashOf(prefix, entry.limitBytes).high, hasher.low, 0);
+      this.sum.subtract(hashOf(entry).high, hasher.low, 0);
       this.entries.splice(place, 1);
       this.names.splice(place, 1);
       this.moveChildren(place, prefix, { from: entry, to: entry.parent });
@@ -154,6 +152,7 @@ export function haveRoomFor(innermost: QuotaEntry | undefined, bytes: number): b
   return entry === undefined;
 }
 
-function hashOf(prefix: Uint8Array, limitBytes: number): ItemHasher {
-  return hasher.begin(HASH_SEED.prefixQuota).bytes(prefix).number(limitBytes).end();
+function hashOf({ prefix, limitBytes, excessBytes }: QuotaEntry): ItemHasher {
+  hasher.begin(HASH_SEED.prefixQuota).bytes(prefix).number(limitBytes);
+  return (excessBytes > 0 ? hasher.number(excessBytes) : hasher).end();
 }
