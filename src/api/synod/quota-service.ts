@@ -4,20 +4,20 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { partitionPoint } from "../../base/arrays.ts";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
 import { compareBytes, hasPrefix } from "../../base/compare-bytes.ts";
-import { covers, type Ranges } from "../../core/kv/auth/ranges.ts";
-import type { PrefixQuota } from "../../core/kv/kv-store.ts";
+import { coversPrefix, type Ranges } from "../../core/kv/auth/ranges.ts";
+import type { KvStore, PrefixQuota } from "../../core/kv/kv-store.ts";
 import { PREFIX_BYTES_MAX } from "../../core/kv/limits.ts";
-import { prefixEnd } from "../../core/kv/model.ts";
 import { rulesOf } from "../../core/kv/old-rules.ts";
 import type { Server } from "../../core/server/server.ts";
 import { GRPC_STATUS } from "../../grpc/terms/status.ts";
-import { type ListQuotasRequest, type PrefixQuotaSchema, Quotas } from "../gen/quotas_pb.ts";
+import { type ListQuotasRequest, type ListQuotasResponseSchema, type PrefixQuotaSchema, Quotas } from "../gen/quotas_pb.ts";
 import { inSteps, type LocalClient, type LocalOptions } from "../rpc/local-client.ts";
 import type { Rpc } from "../rpc/rpc.ts";
 import { ofKvError, Refusal } from "../rpc/terms/etcd-errors.ts";
+import { turnsOf } from "../rpc/turns.ts";
 import { type KeyspaceOptions, reading } from "./keyspace/keyspace-service.ts";
 
-/** The most quotas in one answer, which is made without a pause. */
+/** The most quotas in one answer, which is made in one slice. */
 const PAGE_QUOTAS_MAX = 500;
 
 export type QuotaOptions = LocalOptions & { readonly server: KeyspaceOptions["server"] & Pick<Server, "status"> };
@@ -40,19 +40,28 @@ export function quotaService(options: QuotaOptions): readonly Rpc[] {
       }
       return { removed };
     }),
-    reading(server)(Quotas.method.list, (request, { readable, mayBeOld, reply }) => {
-      const found = listed(server.store.quotas.all, request, readable);
-      const { quotaBytes, liveBytes } = server.store.stats();
-      const isCounted = request.prefix.length > 0 && mayReadAll(readable, request.prefix);
-      reply({
-        ...(isCounted && { prefixBytes: BigInt(server.store.quotas.liveBytesOf(request.prefix)) }),
-        quotas: found.slice(0, PAGE_QUOTAS_MAX).map(messageOf),
-        next: found[PAGE_QUOTAS_MAX]?.prefix ?? EMPTY_BYTES,
-        mayBeOld,
-        store: messageOf({ prefix: EMPTY_BYTES, limitBytes: quotaBytes, usedBytes: liveBytes }),
-      });
-    }),
+    // A list may look at every quota and count millions of keys, so it takes turns with other requests.
+    reading(server)(Quotas.method.list, (request, { readable, mayBeOld, isOpen, reply }) =>
+      turnsOf(server).start(() => {
+        if (isOpen()) {
+          reply({ ...pageOf(server.store, request, readable), mayBeOld });
+        }
+        return true;
+      }),
+    ),
   ];
+}
+
+function pageOf(store: KvStore, request: ListQuotasRequest, readable: Ranges): MessageInitShape<typeof ListQuotasResponseSchema> {
+  const found = listed(store.quotas.all, request, readable);
+  const { quotaBytes, liveBytes } = store.stats();
+  const isCounted = request.prefix.length > 0 && coversPrefix(readable, request.prefix);
+  return {
+    ...(isCounted && { prefixBytes: BigInt(store.quotas.liveBytesOf(request.prefix)) }),
+    quotas: found.slice(0, PAGE_QUOTAS_MAX).map(messageOf),
+    next: found[PAGE_QUOTAS_MAX]?.prefix ?? EMPTY_BYTES,
+    store: messageOf({ prefix: EMPTY_BYTES, limitBytes: quotaBytes, usedBytes: liveBytes }),
+  };
 }
 
 function messageOf({ prefix, limitBytes, usedBytes }: PrefixQuota): MessageInitShape<typeof PrefixQuotaSchema> {
@@ -98,11 +107,7 @@ function listed(all: readonly PrefixQuota[], { prefix, from }: ListQuotasRequest
     .values()
     .drop(partitionPoint(all, (quota) => compareBytes(quota.prefix, from) < 0))
     .filter((quota) => hasPrefix(quota.prefix, prefix) || hasPrefix(prefix, quota.prefix))
-    .filter((quota) => mayReadAll(readable, quota.prefix))
+    .filter((quota) => coversPrefix(readable, quota.prefix))
     .take(PAGE_QUOTAS_MAX + 1)
     .toArray();
-}
-
-function mayReadAll(readable: Ranges, prefix: Uint8Array): boolean {
-  return covers(readable, prefix, prefixEnd(prefix));
 }

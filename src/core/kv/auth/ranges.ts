@@ -1,7 +1,7 @@
 /** The keys that a set of permissions opens, merged so that one binary search answers for any range. */
 import { partitionPoint } from "../../../base/arrays.ts";
 import { compareBytes, concatBytes } from "../../../base/bytes.ts";
-import { FIRST_KEY, isOpenEnd, OPEN_END, type RangeEnd } from "../model.ts";
+import { FIRST_KEY, isOpenEnd, OPEN_END, prefixEnd, type RangeEnd } from "../model.ts";
 import type { Access, Permission, Role } from "./model.ts";
 
 /** The keys in [key, rangeEnd); OPEN_END for no end. */
@@ -66,6 +66,11 @@ export function covers(ranges: Ranges, key: Uint8Array, rangeEnd?: RangeEnd): bo
     return false;
   }
   return rangeEnd === undefined || reaches(limit, rangeEnd);
+}
+
+/** Whether `ranges` hold every key that begins with `prefix`. The first two checks spare nearly all prefixes the copy in `prefixEnd`. */
+export function coversPrefix(ranges: Ranges, prefix: Uint8Array): boolean {
+  return covers(ranges, prefix) && (covers(ranges, prefix, OPEN_END) || covers(ranges, prefix, prefixEnd(prefix)));
 }
 
 /** Whether several sets of ranges hold a range between them. Only the ranges that meet it are merged. */

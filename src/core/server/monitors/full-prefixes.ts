@@ -3,9 +3,8 @@ import { partitionPoint } from "../../../base/arrays.ts";
 import { quotedBytes } from "../../../base/byte-string.ts";
 import { formatBytes, joined } from "../../../base/quantities.ts";
 import { QUOTA_SHARE_HIGH, shareUsed } from "../../../base/quota-share.ts";
-import { covers, type Ranges } from "../../kv/auth/ranges.ts";
+import { coversPrefix, type Ranges } from "../../kv/auth/ranges.ts";
 import type { PrefixQuota } from "../../kv/kv-store.ts";
-import { OPEN_END, prefixEnd } from "../../kv/model.ts";
 
 const NAMED_MAX = 3;
 
@@ -23,14 +22,9 @@ export function fullest(quotas: readonly PrefixQuota[], count: number): readonly
   return found;
 }
 
-/** The first two checks decide for nearly all prefixes, and spare them the copy that `prefixEnd` makes. */
-function isReadable(prefix: Uint8Array, readable: Ranges): boolean {
-  return covers(readable, prefix) && (covers(readable, prefix, OPEN_END) || covers(readable, prefix, prefixEnd(prefix)));
-}
-
 /** The warning for a caller who may read `readable`; empty if none of its prefixes is nearly full. */
 export function prefixWarning(quotas: readonly PrefixQuota[], readable: Ranges): string {
-  const high = quotas.filter((quota) => shareUsed(quota) >= QUOTA_SHARE_HIGH && isReadable(quota.prefix, readable));
+  const high = quotas.filter((quota) => shareUsed(quota) >= QUOTA_SHARE_HIGH && coversPrefix(readable, quota.prefix));
   if (high.length === 0) {
     return "";
   }
