@@ -2,13 +2,13 @@
  * The reference model: the store, written a second time and as plainly as possible. The property tests of src/core/kv and the
  * simulator's checkers compare the real store with it. It shares types and limits with the store, and must never share logic.
  */
+import { QUOTA_SHARE_HIGH } from "../../src/base/quota-share.ts";
 import { NOBODY } from "../../src/core/kv/auth/model.ts";
 import type { KvError, KvErrorKind } from "../../src/core/kv/error.ts";
 import {
   LEASE_OVERHEAD_BYTES,
   LEASE_TTL_SECONDS_MAX,
   QUOTA_BYTES_DEFAULT,
-  QUOTA_SHARE_HIGH,
   SESSION_OUTSTANDING_MAX,
   TXN_OPERATIONS_MAX,
 } from "../../src/core/kv/limits.ts";

@@ -34,8 +34,6 @@ export const CACHED_REPLY_BYTES_MAX = 64 * MIB;
 
 /** The quota of a store whose quota was never set, in replicated bytes. */
 export const QUOTA_BYTES_DEFAULT = 2 * GIB;
-/** From this share of its quota on, a store is nearly full: servers warn, and a refused write raises the alarm. */
-export { QUOTA_SHARE_HIGH } from "../../base/quota-share.ts";
 /** The replicated bytes charged for one version beyond its key and value: roughly its cost in memory. */
 export const VERSION_OVERHEAD_BYTES = 96;
 

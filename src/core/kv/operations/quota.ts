@@ -3,8 +3,10 @@
  * Without an alarm it must never refuse a command that adds no live bytes, because those commands are how room is made.
  * For the same reason some small steps may go beyond it (growth.ts).
  */
+
+import { QUOTA_SHARE_HIGH } from "../../../base/quota-share.ts";
 import { type KvError, kvError } from "../error.ts";
-import { QUOTA_BYTES_DEFAULT, QUOTA_SHARE_HIGH, VERSION_OVERHEAD_BYTES } from "../limits.ts";
+import { QUOTA_BYTES_DEFAULT, VERSION_OVERHEAD_BYTES } from "../limits.ts";
 import type { PutRequest } from "../model.ts";
 import type { SlotRules } from "../old-rules.ts";
 import type { Mvcc } from "../versions/mvcc.ts";

@@ -4,12 +4,13 @@
  */
 import type { LogCode } from "../../../base/log-codes.ts";
 import { formatBytes } from "../../../base/quantities.ts";
+import { QUOTA_SHARE_HIGH } from "../../../base/quota-share.ts";
 import { MICROS_A_MILLI } from "../../../base/time.ts";
 import { isMemoryKnown, smallestMemory } from "../../../paxos/replica.ts";
 import type { Micros } from "../../../paxos/terms/ids.ts";
 import { addsItem } from "../../kv/auth/apply-auth.ts";
 import type { KvStore } from "../../kv/kv-store.ts";
-import { LEASE_OVERHEAD_BYTES, QUOTA_SHARE_HIGH, VERSION_OVERHEAD_BYTES } from "../../kv/limits.ts";
+import { LEASE_OVERHEAD_BYTES, VERSION_OVERHEAD_BYTES } from "../../kv/limits.ts";
 import type { Operation } from "../../kv/model.ts";
 import type { Command } from "../../kv/operations/command.ts";
 import { type Growth, growthOfGrant, RESERVE_SHARE_OF_QUOTA } from "../../kv/operations/growth.ts";

@@ -1,9 +1,9 @@
 /** Tells the operator, in the log and in `status`, that the store is nearly full or refuses writes. It never refuses anything itself. */
 import { formatBytes } from "../../../base/quantities.ts";
+import { QUOTA_SHARE_HIGH } from "../../../base/quota-share.ts";
 import { MICROS_A_MILLI } from "../../../base/time.ts";
 import type { Micros } from "../../../paxos/terms/ids.ts";
 import type { KvStats } from "../../kv/kv-store.ts";
-import { QUOTA_SHARE_HIGH } from "../../kv/limits.ts";
 import type { Applier } from "../loop/applier.ts";
 import type { Logger } from "../terms/logger.ts";
 
