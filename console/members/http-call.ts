@@ -102,5 +102,7 @@ function refusal({ status, headers, body }: Answer): CallError {
     code: 2,
     ...(typeof body === "object" && !Array.isArray(body) ? body : {}),
   };
-  return new CallError(String(message), { code: Number(code), isAnswered: true, serverCode: headers.get("synod-code") });
+  // Some of etcd's texts mislead: a full prefix has that of a full store.
+  const text = headers.get("synod-detail") ?? String(message);
+  return new CallError(text, { code: Number(code), isAnswered: true, serverCode: headers.get("synod-code") });
 }

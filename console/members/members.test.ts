@@ -17,13 +17,15 @@ import { Statuses } from "./statuses.ts";
 
 type Played = { readonly endpoint: string; readonly asked: IncomingMessage[]; readonly end: () => void };
 
+type Answer = { readonly status: number; readonly body: unknown; readonly headers?: Record<string, string> };
+
 /** A server that answers every call as `answered` says. */
-async function play(t: TestContext, answered: () => { readonly status: number; readonly body: unknown }): Promise<Played> {
+async function play(t: TestContext, answered: () => Answer): Promise<Played> {
   const asked: IncomingMessage[] = [];
   const server = createServer((request, response) => {
     asked.push(request);
-    const { status, body } = answered();
-    response.writeHead(status).end(JSON.stringify(body));
+    const { status, body, headers } = answered();
+    response.writeHead(status, headers).end(JSON.stringify(body));
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const end = (): void => {
@@ -34,7 +36,7 @@ async function play(t: TestContext, answered: () => { readonly status: number; r
   return { endpoint: `127.0.0.1:${(server.address() as AddressInfo).port}`, asked, end };
 }
 
-function statusOf(id: number, changes: Init): { readonly status: number; readonly body: unknown } {
+function statusOf(id: number, changes: Init): Answer {
   return { status: 200, body: toJson(StatusResponseSchema, create(StatusResponseSchema, answer(id, changes))) };
 }
 
@@ -81,6 +83,13 @@ test("a refusal is told in the server's words, and no other server is asked", as
     (error) => error instanceof CallError && error.isAnswered && error.message === "This call needs the secret.",
   );
   equal(server.asked.length, 1);
+});
+
+test("the detail of a refusal takes the place of etcd's text", async (t) => {
+  const body = { message: "etcdserver: mvcc: database space exceeded", code: 8 };
+  const server = await play(t, () => ({ status: 429, body, headers: { "synod-detail": 'The prefix "a/" is full.' } }));
+  const page = new Members({ home: server.endpoint, scheme: "http:", token: "" });
+  await rejects(page.read(Admin.method.status, {}), { message: 'The prefix "a/" is full.' });
 });
 
 test("the page stays with its server while that can write, and else moves to one that can", () => {
