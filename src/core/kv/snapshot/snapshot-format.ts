@@ -52,8 +52,6 @@ export const RECORD_TAG = {
   /** A role, a user or a token. */
   auth: 8,
   prefixQuota: 9,
-  /** A quota that was set below its use, with the excess. */
-  exceededQuota: 10,
 } as const;
 
 export const VERSION_FLAG = { tombstone: 1, lease: 2 } as const;

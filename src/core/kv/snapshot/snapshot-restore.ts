@@ -277,9 +277,8 @@ export class SnapshotRestore implements Restore {
       case RECORD_TAG.events:
         return this.readEvents(reader);
       case RECORD_TAG.prefixQuota:
-      case RECORD_TAG.exceededQuota:
         this.endLeaf(); // all keys were read, and are counted now
-        return this.mvcc.quotas.set(readPrefix(reader), reader.varint(), tag === RECORD_TAG.exceededQuota ? reader.varint() : 0);
+        return this.mvcc.quotas.set(readPrefix(reader), reader.varint(), reader.varint());
       case RECORD_TAG.end:
         this.endLeaf();
         this.ended = true;

@@ -301,11 +301,7 @@ export class SnapshotView implements ReadView {
   private *writeQuotas(): Chunks {
     for (const { prefix, limitBytes, excessBytes } of this.quotas) {
       yield* this.makeRoom(VERSION_FIELDS_BYTES + prefix.length);
-      if (excessBytes === 0) {
-        this.writer.u8(RECORD_TAG.prefixQuota).bytes(prefix).varint(limitBytes);
-      } else {
-        this.writer.u8(RECORD_TAG.exceededQuota).bytes(prefix).varint(limitBytes).varint(excessBytes);
-      }
+      this.writer.u8(RECORD_TAG.prefixQuota).bytes(prefix).varint(limitBytes).varint(excessBytes);
       this.budget.left -= 0.2;
       if (this.budget.left <= 0) {
         yield undefined;

@@ -153,6 +153,5 @@ export function haveRoomFor(innermost: QuotaEntry | undefined, bytes: number): b
 }
 
 function hashOf({ prefix, limitBytes, excessBytes }: QuotaEntry): ItemHasher {
-  hasher.begin(HASH_SEED.prefixQuota).bytes(prefix).number(limitBytes);
-  return (excessBytes > 0 ? hasher.number(excessBytes) : hasher).end();
+  return hasher.begin(HASH_SEED.prefixQuota).bytes(prefix).number(limitBytes).number(excessBytes).end();
 }
