@@ -76,7 +76,7 @@ async function command(...words: readonly string[]): Promise<void> {
 }
 
 /** From 0.9.0 on, an export leaves out the keys that have a lease. */
-const WITHOUT_LEASED: readonly string[] = [...RELEASES.slice(RELEASES.indexOf("bc4b4688")), "cde3d824", "1f3e7fb2"];
+const WITHOUT_LEASED: readonly string[] = [...RELEASES.slice(RELEASES.indexOf("bc4b4688")), "cde3d824", "10c0b340"];
 
 function checkExport(file: string, written: Written, commit: string): Promise<void> {
   const exported = expectedAt(written).filter(({ lease }) => lease === "0" || !WITHOUT_LEASED.includes(commit));
