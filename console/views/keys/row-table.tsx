@@ -89,7 +89,9 @@ export function RowTable({ label, rows, selected, isRevealing, marked, onOpen, o
           <tr>
             <th>Key</th>
             <th class="number">Revision</th>
-            <th class="number" title="Of a key: its value. Of a folder: names, values and 96 bytes for each key, as a quota counts.">Size</th>
+            <th class="number" title="Of a key: its value. Of a folder: names, values and 96 bytes for each key, as a quota counts.">
+              Size
+            </th>
           </tr>
         </thead>
         <tbody>

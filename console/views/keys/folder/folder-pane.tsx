@@ -37,7 +37,11 @@ export function FolderPane({ prefix }: { readonly prefix: KeyName }): JSX.Elemen
   // A new state asks at once, so that no old number stands beside a result.
   const subject = `${prefix} ${["deleted", "restored"].includes(job.state.kind) ? job.state.kind : ""}`;
   const { value, error } = usePoll<RangeResponse>(paceOf, (signal) => members.read(KV.method.range, count, { signal }), subject);
-  const room = usePoll(POLL_EVERY_MS_MIN, (signal) => members.read(Quotas.method.list, { prefix: job.span.key }, { signal }), subject).value;
+  const room = usePoll(
+    POLL_EVERY_MS_MIN,
+    (signal) => members.read(Quotas.method.list, { prefix: job.span.key }, { signal }),
+    subject,
+  ).value;
   const { mayWriteAll, mayWriteBelow } = useRights();
   if (isDenied(error)) {
     return <p class="facts">You may not read all keys of this folder.</p>;
@@ -46,7 +50,9 @@ export function FolderPane({ prefix }: { readonly prefix: KeyName }): JSX.Elemen
     <div class="folder">
       <p class="facts">
         {value !== undefined && <b>{counted(value.count, "key")}</b>}
-        {room?.prefixBytes !== undefined && <span title="With names, and 96 bytes for each key, as a quota counts">{sizeText(Number(room.prefixBytes))}</span>}
+        {room?.prefixBytes !== undefined && (
+          <span title="With names, and 96 bytes for each key, as a quota counts">{sizeText(Number(room.prefixBytes))}</span>
+        )}
       </p>
       <Room quotas={room?.quotas ?? []} />
       <Old error={error} />
