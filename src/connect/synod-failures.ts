@@ -18,7 +18,7 @@ const SYNOD_HINTS: Hints = {
   byServerCode: [
     ...HINTS.byServerCode,
     ["disk-full", "synod status\nshows the state of each disk"],
-    ["quota-exceeded", "synod du\nshows what takes the room"],
+    ["quota-exceeded", "synod du\nshows what takes the room, beside quota_bytes and the quotas of prefixes"],
   ],
   byCode: {
     ...HINTS.byCode,

@@ -29,7 +29,7 @@ const RARE = [
 const tally: Tally = new Map();
 
 test("each claim of the mirror is true when it is made, and each stop has a cause", async () => {
-  for (const seed of [...range(1, sized({ short: 40, full: 300 })), ...(SEED > 1 ? range(SEED, 50) : [])]) {
+  for (const seed of [...range(1, sized({ short: 60, full: 300 })), ...(SEED > 1 ? range(SEED, 50) : [])]) {
     await runSeed(seed, tally);
   }
 });

@@ -169,6 +169,7 @@ const NEEDS: ReadonlyMap<string, Row> = new Map([
   ...rows("synod.Admin", { Status: ["user"], Logout: ["nobody"], CheckToken: ["secret"], ...all("root", "ChangeMembers Handover Backup") }),
   ...rows("synod.Recording", all("user", "Observe Trace Happenings")),
   ...rows("synod.Keyspace", { History: ["read", { key }], ...all("user", "ListPrefix Usage FindKeys") }),
+  ...rows("synod.Quotas", { Set: ["root", { prefix: key, limitBytes: 2n ** 30n }], Remove: ["root", { prefix: key }], List: ["user"] }),
   ...rows("synod.Clients", all("root", "List FindLeases Traffic")),
   ...rows("synod.Trial", all("secret", "Progress Fault History")),
   ...rows("grpc.health.v1.Health", all("nobody", "Check Watch")),

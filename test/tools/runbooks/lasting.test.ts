@@ -16,7 +16,7 @@ const OTHERS = `
   migrate, backup, restore, recover, snapshot save, snapshot restore, snapshot status, hashkv, fence, compare
   archive list, archive changes, archive verify, archive extract, archive revert
   endpoint health, endpoint status, endpoint hashkv, alarm list, alarm disarm, compaction, defrag
-  auth enable, auth disable, auth status
+  auth enable, auth disable, auth status, auth export, auth import, quota set, quota list, quota remove
   user add, user delete, user get, user list, user passwd, user grant-role, user revoke-role
   role add, role delete, role get, role list, role grant-permission, role revoke-permission
   bench, check perf, check datascale, check-history, sim
