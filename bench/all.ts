@@ -45,10 +45,10 @@ const OTHER_PAGES: Readonly<Record<string, string>> = { headline: "../README", a
 /** `marks` are the places in the page that `measure` fills. */
 type Part = { readonly name: string; readonly marks: readonly string[]; readonly measure: () => Promise<void> };
 
-/** A part that is the table which a program of this folder prints. */
+/** A part that is what a program prints, from its first table on. */
 function printedBy(name: string, script: string, words: () => readonly string[]): Part {
   const measure = async (): Promise<void> => {
-    const lines = (await run(`bench/${script}`, words())).split("\n");
+    const lines = (await run(script, words())).split("\n");
     publish(name, lines.slice(lines.findIndex((line) => line.startsWith("|"))).join("\n"));
   };
   return { name, marks: [name], measure };
@@ -58,17 +58,25 @@ const PARTS: readonly Part[] = [
   { name: "rows", marks: TABLES, measure: measureRows },
   { name: "wide", marks: [], measure: measureWide },
   { name: "scenarios", marks: [], measure: playScenarios },
-  printedBy("waits", "restart-restore/main.ts", () => (flags.trial ? ["--size=0.01", "--rounds=1"] : ["--size=0.8,8"])),
-  printedBy("start", "start/main.ts", () => (flags.trial ? ["--rounds=1"] : [])),
-  printedBy("large", "large-store/main.ts", () => [`--size=${flags.trial ? 0.01 : 1}`]),
-  printedBy("archive", "archive/speed.ts", () => (flags.trial ? ["--megabytes=1", "--seconds=1"] : ["--megabytes=100", "--seconds=12"])),
-  printedBy("floods", "throughput/main.ts", () => ["--floods", `--seconds=${flags.trial ? 0.2 : 3}`]),
+  printedBy("waits", "bench/restart-restore/main.ts", () => (flags.trial ? ["--size=0.01", "--rounds=1"] : ["--size=0.8,8"])),
+  printedBy("start", "bench/start/main.ts", () => (flags.trial ? ["--rounds=1"] : [])),
+  printedBy("large", "bench/large-store/main.ts", () => [`--size=${flags.trial ? 0.01 : 1}`]),
+  printedBy("archive", "bench/archive/speed.ts", () =>
+    flags.trial ? ["--megabytes=1", "--seconds=1"] : ["--megabytes=100", "--seconds=12"],
+  ),
+  printedBy("floods", "bench/throughput/main.ts", () => ["--floods", `--seconds=${flags.trial ? 0.2 : 3}`]),
+  printedBy("queue", "bench/queue/main.ts", () => (flags.trial ? ["--seconds=0.2", "--rounds=1"] : [])),
+  printedBy("quotas", "bench/quotas/main.ts", () => (flags.trial ? ["--rounds=1"] : [])),
+  printedBy("console", "bench/console/main.ts", () => (flags.trial ? ["--seconds=1", "--rounds=1"] : [])),
+  printedBy("move", "test/tools/real/move-pause.ts", () => ["--rate-back=150", `--rounds=${flags.trial ? 1 : 3}`]),
+  printedBy("soak", "bench/soak/main.ts", () => [`--minutes=${flags.trial ? 0.2 : 20}`, "--speed=6", ...(flags.write ? ["--chart"] : [])]),
 ];
 const NAMES = PARTS.map(({ name }) => name);
 
 const HELP = `Usage: npm run bench -- all [options]
 
-Measures every table of docs/internals/performance.md, in about an hour. It needs etcd 3.7, kube-apiserver and Patroni.
+Measures every table of docs/internals/performance.md, in about two hours.
+It needs etcd 3.7, kube-apiserver, Patroni, Chromium and micromamba.
 
   --node PATH   another Node.js, on which Synod is measured; some tables have the running Node.js beside it
   --write       write the page, the chart and the README's figures

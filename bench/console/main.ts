@@ -2,14 +2,13 @@
 import { parseArgs } from "node:util";
 import type { Page } from "playwright-core";
 import { fail, flagsOf, numberOf } from "../../test/support/flags.ts";
-import { MACHINE_TEXT, tableOf, writeFigures } from "../../test/support/page.ts";
+import { MACHINE_TEXT, tableOf } from "../../test/support/page.ts";
 import { ROOT } from "../../test/support/processes.ts";
 import type { Servers } from "../../test/support/stores.ts";
 import { cpuMeter } from "../../test/support/usage.ts";
 import { pause, pauseUntil, until } from "../../test/support/wait.ts";
 import { LACKS_BROWSER, tokenOf, withPages } from "../../test/tools/console/browser.ts";
 import { clientOf } from "../../test/tools/console/keys-page.ts";
-import { awaitCalm, CALM_WAIT_MS_MAX } from "../common/calm.ts";
 import { spread } from "../common/statistics.ts";
 import { start, synodAt } from "../common/systems.ts";
 import { fullName } from "../common/text.ts";
@@ -38,7 +37,6 @@ const VIEWS: readonly View[] = [
 const options = {
   seconds: { type: "string", default: "5" },
   rounds: { type: "string", default: "3" },
-  write: { type: "boolean", default: false },
 } as const;
 const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- console --seconds 2 --rounds 1");
 const measureMs = 1000 * numberOf("seconds", flags.seconds, { min: 1, max: 60, isWhole: false });
@@ -96,7 +94,6 @@ async function measure(servers: Servers, page: Page, { name, address, search, re
 if (LACKS_BROWSER !== false) {
   fail(LACKS_BROWSER);
 }
-await awaitCalm(flags.write ? CALM_WAIT_MS_MAX : 0);
 const synod = synodAt(ROOT);
 const servers = await start(synod, 3);
 const stopped = new AbortController();
@@ -119,8 +116,4 @@ try {
   stopped.abort();
   await servers.close();
 }
-const text = `${tableOf(HEADS, rows)}\n\n${fullName(synod)}.\n${MACHINE_TEXT}`;
-console.log(text);
-if (flags.write) {
-  writeFigures("internals/performance", "console", text);
-}
+console.log(`${fullName(synod)}.\n${MACHINE_TEXT}\n\n${tableOf(HEADS, rows)}`);

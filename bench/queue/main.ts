@@ -1,7 +1,7 @@
 /** `npm run bench -- queue`: the client's work queue beside etcd's recipe, beside BullMQ, and under a stampede. It prints three tables. */
 import { parseArgs } from "node:util";
 import { fail, flagsOf, numberOf } from "../../test/support/flags.ts";
-import { HARDWARE_TEXT, writeFigures } from "../../test/support/page.ts";
+import { MACHINE_TEXT } from "../../test/support/page.ts";
 import { ROOT } from "../../test/support/processes.ts";
 import { synodAt } from "../common/systems.ts";
 import { fullName } from "../common/text.ts";
@@ -16,7 +16,6 @@ const options = {
   seconds: { type: "string", default: "3" },
   rounds: { type: "string", default: "3" },
   tables: { type: "string", default: Object.keys(TABLES).join() },
-  write: { type: "boolean", default: false },
 } as const;
 const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- queue --seconds 1 --rounds 1 --tables bullmq");
 const pace = {
@@ -26,13 +25,7 @@ const pace = {
 };
 const chosen = flags.tables.split(",").map((name) => TABLES[name] ?? fail(`no table is named ${name}\ntry: ${Object.keys(TABLES)}`));
 
-const parts: string[] = [];
+console.log(`${fullName(pace.synod)}.\n${MACHINE_TEXT}`);
 for (const measure of chosen) {
-  parts.push(await measure(pace));
-  console.error(parts.at(-1));
-}
-const text = [...parts, `${fullName(pace.synod)}, Node ${process.versions.node}.\n${HARDWARE_TEXT}.`].join("\n\n");
-console.log(text);
-if (flags.write) {
-  writeFigures("internals/performance", "queue", text);
+  console.log(`\n${await measure(pace)}`);
 }

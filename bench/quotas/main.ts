@@ -11,7 +11,7 @@ import { KV } from "../../src/client/wire/etcd.ts";
 import { listQuotas, removeQuota, setQuota } from "../../src/connect/quotas.ts";
 import { fillKeys, keyAt } from "../../test/support/fill-keys.ts";
 import { flagsOf, numberOf } from "../../test/support/flags.ts";
-import { HARDWARE_TEXT, writeFigures } from "../../test/support/page.ts";
+import { MACHINE_TEXT } from "../../test/support/page.ts";
 import { ROOT } from "../../test/support/processes.ts";
 import type { Servers } from "../../test/support/stores.ts";
 import { eachOf } from "../../test/support/wait.ts";
@@ -30,8 +30,8 @@ const LOAD = { api: "etcd", isEncrypted: false, connections: 8, streams: 32, key
 /** Each covers 100 keys of the load. */
 const PREFIXES = Array.from({ length: QUOTAS }, (_, at) => Buffer.from(KEY_PREFIX + String(at).padStart(4, "0")));
 
-const options = { rounds: { type: "string", default: "5" }, write: { type: "boolean", default: false } } as const;
-const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- quotas [--rounds 5] [--write]");
+const options = { rounds: { type: "string", default: "5" } } as const;
+const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- quotas [--rounds 5]");
 const rounds = numberOf("rounds", flags.rounds, { min: 1, max: 999, isWhole: true });
 
 type Side = { readonly caller: Caller; readonly job: Job };
@@ -109,8 +109,5 @@ async function onClusters(): Promise<string> {
 }
 
 const synod = synodAt(ROOT);
-const text = [await onClusters(), lookups(), `${fullName(synod)}, Node ${process.versions.node}.\n${HARDWARE_TEXT}.`].join("\n\n");
-console.log(text);
-if (flags.write) {
-  writeFigures("internals/performance", "quotas", text);
-}
+const findings = await onClusters();
+console.log([`${fullName(synod)}.\n${MACHINE_TEXT}`, lookups(), findings].join("\n\n"));

@@ -57,5 +57,5 @@ for (const gigabytes of sizes) {
     rows.push([step, `${gigabytes}`, pair("cpu"), (own.cpu / other.cpu).toFixed(2), pair("wall")]);
   }
 }
+console.log(`Synod ${synod.commit} and etcd ${version}.\n${MACHINE_TEXT}\n`);
 console.log(tableOf(["step", "GB", "CPU s: Synod / etcd", "ratio", "wait, s"], rows));
-console.log(`\nSynod ${synod.commit} and etcd ${version}.\n${MACHINE_TEXT}`);

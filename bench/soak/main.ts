@@ -1,9 +1,8 @@
 /** `npm run bench -- soak`: memory and disk of a small store under hours of light load, on Synod and etcd at the same time. */
 import { parseArgs } from "node:util";
 import { MICROS_A_SECOND } from "../../src/base/time.ts";
-import { isRecent } from "../../test/support/etcd.ts";
-import { fail, flagsOf, numberOf } from "../../test/support/flags.ts";
-import { HARDWARE_TEXT, writeFigures, writeResult } from "../../test/support/page.ts";
+import { flagsOf, numberOf } from "../../test/support/flags.ts";
+import { HARDWARE_TEXT, writeResult } from "../../test/support/page.ts";
 import { ROOT } from "../../test/support/processes.ts";
 import type { Servers } from "../../test/support/stores.ts";
 import { cpuSince, diskBytes, residentBytes } from "../../test/support/usage.ts";
@@ -21,11 +20,11 @@ const HELP = `Usage: npm run bench -- soak [options]
   --minutes N   its length; default 120
   --speed N     does everything N times as often, to see the growth of hours in minutes
   --node PATH   the Node.js on which Synod runs
-  --write       put the table and the chart into docs/internals/performance.md`;
+  --chart       also draw bench/results/soak.svg`;
 
 const flag = { type: "boolean", default: false } as const;
 const text = (usual: string) => ({ type: "string", default: usual }) as const;
-const options = { minutes: text("120"), speed: text("1"), node: text(process.execPath), write: flag, help: flag } as const;
+const options = { minutes: text("120"), speed: text("1"), node: text(process.execPath), chart: flag, help: flag } as const;
 const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- soak --help");
 if (flags.help) {
   console.log(HELP);
@@ -35,9 +34,6 @@ const minutes = numberOf("minutes", flags.minutes, { min: 0.01, max: 7 * 24 * 60
 const speed = numberOf("speed", flags.speed, { min: 1, max: 1000, isWhole: false });
 const synod = synodAt(ROOT, { node: flags.node });
 const systems = [synod, ...etcdIfAny()];
-if (flags.write && (speed !== 1 || !systems.some(({ kind, version }) => kind === "etcd" && isRecent(version)))) {
-  fail("--write needs the usual speed, and etcd 3.7 or newer\ntry: no --speed, and SYNOD_ETCD set to the path of that program");
-}
 
 async function sample(name: string, { cluster, pids }: Servers): Promise<Series> {
   const [from, usedMicros] = [performance.now(), cpuSince(pids)];
@@ -73,9 +69,7 @@ async function soak(system: System): Promise<Series> {
 }
 
 const all = await Promise.all(systems.map(soak));
-const table = `${soakTable(all)}\n\n${systems.map(fullName).join(" and ")}, Node ${synod.node?.version}.\n${HARDWARE_TEXT}.`;
-console.log(table);
-if (flags.write && process.exitCode === undefined) {
-  writeFigures("internals/performance", "soak", table);
+console.log(`${systems.map(fullName).join(" and ")}, Node ${synod.node?.version}.\n${HARDWARE_TEXT}.\n\n${soakTable(all)}`);
+if (flags.chart && process.exitCode === undefined) {
   writeResult("soak.svg", soakChart(all));
 }

@@ -1,29 +1,22 @@
 /** `npm run bench -- move`: how long writes pause when a mirror moves a busy cluster. A move that loses anything gives no figure. */
-import { loadavg } from "node:os";
 import { parseArgs } from "node:util";
 import { flagsOf, numberOf } from "../../support/flags.ts";
-import { MACHINE_TEXT, tableOf, writeFigures } from "../../support/page.ts";
+import { MACHINE_TEXT, tableOf } from "../../support/page.ts";
 import { moveByMirror } from "./moves.ts";
 import { runTrip, step } from "./trip.ts";
 import { amidWrites, holdingLock, secondsText, seenText } from "./witnesses.ts";
 
-const flag = { type: "boolean", default: false } as const;
 const options = {
   rate: { type: "string", default: "600" },
   "rate-back": { type: "string" },
   rounds: { type: "string", default: "3" },
-  write: flag,
-  keep: flag,
+  keep: { type: "boolean", default: false },
 } as const;
-const flags = flagsOf(
-  () => parseArgs({ options }).values,
-  "npm run bench -- move [--rate 600] [--rate-back N] [--rounds 3] [--write] [--keep]",
-);
+const flags = flagsOf(() => parseArgs({ options }).values, "npm run bench -- move [--rate 600] [--rate-back N] [--rounds 3] [--keep]");
 const RATES = { min: 10, max: 10_000, isWhole: true };
 const rate = numberOf("rate", flags.rate, RATES);
 const rateBack = numberOf("rate-back", flags["rate-back"] ?? flags.rate, RATES);
 const rounds = numberOf("rounds", flags.rounds, { min: 1, max: 10, isWhole: true });
-const load = loadavg()[0]?.toFixed(1);
 
 await runTrip(flags.keep, async (trip) => {
   const rows: string[][] = [];
@@ -36,9 +29,5 @@ await runTrip(flags.keep, async (trip) => {
     });
   }
   const table = tableOf(["move", "writes a second", "last write to switch, s", "pause, s", "pause through the API server, s"], rows);
-  const text = `${table}\n\n${MACHINE_TEXT}\nThe load was ${load} before the run.`;
-  console.log(`\n${text}`);
-  if (flags.write) {
-    writeFigures("internals/performance", "move", text);
-  }
+  console.log(`\n${MACHINE_TEXT}\n\n${table}`);
 });

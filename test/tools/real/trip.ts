@@ -53,7 +53,7 @@ export async function runTrip(keep: boolean, play: (trip: Trip) => Promise<void>
   process.on("exit", () => (keep ? console.error(`kept: ${folder}`) : rmSync(folder, { recursive: true, maxRetries: 5 })));
   try {
     await play(await setUp(folder, etcd));
-    console.log("\nAll checks passed.");
+    console.error("\nAll checks passed.");
     process.exit(0);
   } catch (error) {
     showLogs(folder);
