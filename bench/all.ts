@@ -69,7 +69,9 @@ const PARTS: readonly Part[] = [
   printedBy("quotas", "bench/quotas/main.ts", () => (flags.trial ? ["--rounds=1"] : [])),
   printedBy("console", "bench/console/main.ts", () => (flags.trial ? ["--seconds=1", "--rounds=1"] : [])),
   printedBy("move", "test/tools/real/move-pause.ts", () => ["--rate-back=150", `--rounds=${flags.trial ? 1 : 3}`]),
-  printedBy("soak", "bench/soak/main.ts", () => [`--minutes=${flags.trial ? 0.2 : 20}`, "--speed=6", ...(flags.write ? ["--chart"] : [])]),
+  printedBy("soak", "bench/soak/main.ts", () =>
+    flags.trial ? ["--minutes=0.2"] : ["--minutes=20", "--speed=6", ...(flags.write ? ["--chart"] : [])],
+  ),
 ];
 const NAMES = PARTS.map(({ name }) => name);
 

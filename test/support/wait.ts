@@ -39,8 +39,9 @@ export function pause(ms: number): Promise<void> {
 
 /** Pauses until `performance.now()` is `at`. A late caller gets no timer: that would limit it to one step in each turn of the event loop. */
 export async function pauseUntil(at: number): Promise<void> {
-  if (at > performance.now()) {
-    await pause(at - performance.now());
+  const leftMs = at - performance.now();
+  if (leftMs > 0) {
+    await pause(leftMs);
   }
 }
 
