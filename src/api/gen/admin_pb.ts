@@ -368,8 +368,7 @@ export type StatusResponse = Message<"synod.StatusResponse"> & {
 
   /**
    * The settings that a new member needs too, except `quorum`, where they are not the default; `plain_text` is always there. A value is
-   * empty if it is a file of that machine, or if only root may know it. Servers of 0.7.0 tell only those by which they check callers, and
-   * earlier ones none.
+   * empty if it is a file of that machine, or if only root may know it. Older servers tell fewer, or none.
    *
    * @generated from field: map<string, string> access = 43;
    */
@@ -377,14 +376,14 @@ export type StatusResponse = Message<"synod.StatusResponse"> & {
 
   /**
    * The settings that must be the same on every server, as far as they have an effect on this one. Those that `access` lacks have their
-   * default. Empty from servers up to 0.7.0.
+   * default. Older servers leave it empty.
    *
    * @generated from field: repeated string cluster_settings = 44;
    */
   clusterSettings: string[];
 
   /**
-   * Under "shrinking", no vote is taken and no tie is broken among this many voters or fewer. 0 from servers up to 0.8.0.
+   * Under "shrinking", no vote is taken and no tie is broken among this many voters or fewer. 0 if the server does not tell.
    *
    * @generated from field: uint32 min_voters = 45;
    */
@@ -652,7 +651,7 @@ export type ChangeMembersRequest = Message<"synod.ChangeMembersRequest"> & {
     case: "raiseLevel";
   } | {
     /**
-     * The member gets the Paxos address `address`. Since 0.8.0.
+     * The member gets the Paxos address `address`.
      *
      * @generated from field: uint64 move = 6;
      */
@@ -757,7 +756,7 @@ export type BackupRequest = Message<"synod.BackupRequest"> & {
   target?: Target | undefined;
 
   /**
-   * Set it to 1 for servers up to 0.8.0, which otherwise send other parts than those below. Later ones ignore it.
+   * Set it to 1. Some servers of level 13 otherwise send other parts than those below. This one ignores it.
    *
    * @generated from field: uint32 level_max = 3;
    */

@@ -159,7 +159,7 @@ export type ListClientsResponse = Message<"synod.ListClientsResponse"> & {
   leaseUsers: LeaseUser[];
 
   /**
-   * The watches that were not looked at, because there are too many. Servers up to 0.8.0 leave it out, and ignore `text`.
+   * The watches that were not looked at, because there are too many. A server that leaves it out has ignored `text`.
    *
    * @generated from field: optional uint64 watches_unread = 8;
    */

@@ -316,7 +316,7 @@ export type TraceResponse = Message<"synod.TraceResponse"> & {
   gapUs: bigint;
 
   /**
-   * The ReplicaIds of the voters of that time. Empty where they are not known, and from servers up to 0.8.0.
+   * The ReplicaIds of the voters of that time. Empty where they are not known.
    *
    * @generated from field: repeated uint64 voters = 8;
    */
@@ -352,7 +352,7 @@ export type Moment = Message<"synod.Moment"> & {
    * Of a slot, at the coordinator: "request" (the earliest of the batch), "sent" propose, "stored" (on its own disk), "received" accepted,
    * "decided", "answered", "sent" inform. At another voter: "received" propose, "stored", "sent" accepted, "received" inform, "decided".
    * Of an election: "missed" (the coordinator), "stored" (the own promise), "sent" and "received" prepare, promise and nack, "coordinates",
-   * "resumed" (the end of gap_us; absent up to 0.8.0).
+   * "resumed" (the end of gap_us).
    *
    * @generated from field: string step = 2;
    */

@@ -25,7 +25,7 @@ export function objectsOf(base: Base): readonly string[] {
   return [...(base.isFinished ? [base.manifest] : []), ...[...base.pieces.keys()].map((index) => pieceName(base, index))];
 }
 
-/** By the clock of `Totals`. A base of 0.3.0 has only the time of day, at which that clock begins. */
+/** By the clock of `Totals`. A base without totals has only the time of day, at which that clock begins. */
 export function recordedMsOf(base: Base): number {
   return base.header?.totals?.recordedMs ?? base.timeMs;
 }

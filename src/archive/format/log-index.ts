@@ -168,7 +168,7 @@ export class LogIndex {
     run.last = Math.max(run.last, last);
     run.bytes += part.bytes;
     const era = run.eras.findLast((one) => one.writer === writer);
-    // An archiver may go on where another has left off. One of 0.3.0 kept its name when its clock went back.
+    // An archiver may go on where another has left off. In old archives, one name may also span a clock that went back.
     if (era === undefined || from > era.last || (timeMs < era.lastMs && from >= era.last)) {
       run.eras.push({ writer, from, last, firstMs: timeMs, lastMs: timeMs });
     } else {

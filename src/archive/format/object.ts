@@ -41,7 +41,7 @@ export type Cause = "empty" | "gap" | "damage" | "recipients" | "users" | "other
  */
 export type UsersMark = readonly [revision: number, askedMs: number, answeredMs: number, version: number];
 
-/** Counts that an archiver takes over from the last part. Objects of 0.3.0 have none. */
+/** Counts that an archiver takes over from the last part. Old archives may lack them. */
 export type Totals = {
   /** The size of the timeline's log, unpacked. */
   readonly logBytes: number;
@@ -60,7 +60,7 @@ export type PartHeader = {
   readonly saltDigest: string;
   readonly cause?: Cause | undefined;
   readonly totals?: Totals;
-  /** Every revision after `last` was written after this time, or 0 if none is known. Parts of 0.4.0 and earlier lack it. */
+  /** Every revision after `last` was written after this time, or 0 if none is known. Old parts lack it. */
   readonly completeMs?: number;
   /** The first and the last sight of each version, oldest first. They may lie before and after the part's revisions. */
   readonly users?: readonly UsersMark[];

@@ -78,7 +78,7 @@ function rangeAt({ revision, askedMs, users, timeline: { bases } }: Point, { bas
   if (before.some((mark) => mark[0] === revision && (askedMs === undefined || mark !== marks.at(-1)))) {
     return { low, high: low };
   }
-  // The parts of 0.3.0 tell nothing of users.
+  // Old parts have no marks of users, so the later bases give the bound.
   const later = after.length > 0 ? after : bases.filter(({ first }) => first > revision).map(versionBefore);
   const high = Math.min(...later.filter((version) => version !== UNKNOWN_USERS));
   return { low, high: Number.isFinite(high) ? Math.max(low, high) : undefined };

@@ -37,7 +37,7 @@ export class BaseKeeper {
     this.signal = signal;
   }
 
-  /** A base of 0.3.0 does not tell how long the log has grown since, so it counts as old. */
+  /** A base without totals does not tell how long the log has grown since, so it counts as old. */
   get state(): BaseState | undefined {
     if (this.current === undefined) {
       return undefined;

@@ -195,7 +195,7 @@ export class Retention {
   }
 }
 
-/** By both clocks: the time of day may be ahead, and the other may have been set by an archiver of 0.3.0. */
+/** By both clocks: the time of day may be ahead, and in a base without totals the other is only a time of day too. */
 function hasExpired(base: Base, now: { readonly timeMs: number; readonly recordedMs: number }, keepMs: number): boolean {
   return now.timeMs - base.timeMs >= keepMs && now.recordedMs - recordedMsOf(base) >= keepMs;
 }

@@ -1,4 +1,4 @@
-/** Snapshots with a torn session, spliced from two views of one store as 0.2.0 could write them. A real one is in test/release. */
+/** Snapshots with a torn session, spliced from two views of one store as files of version 4 may be. A real one is in test/release. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EMPTY_BYTES } from "../../base/bytes.ts";
@@ -41,7 +41,7 @@ function load(restore: Restore, chunks: readonly Uint8Array[]): KvStore {
   return restore.finish();
 }
 
-/** The header as 0.2.0 wrote it, in version 4: without its last six bytes, on users, alarms, beats and the fence. */
+/** The header in version 4: without its last six bytes, on users, alarms, beats and the fence. */
 function inVersion4([header = EMPTY_BYTES, ...rest]: readonly Uint8Array[]): readonly Uint8Array[] {
   const versionAt = Buffer.from(header).indexOf(SNAPSHOT_MAGIC) + SNAPSHOT_MAGIC.length;
   return [header.slice(0, -6).with(versionAt, 4), ...rest];

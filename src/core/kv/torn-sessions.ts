@@ -1,6 +1,6 @@
 /**
- * Releases up to 0.2.0 could write the session at the start of a chunk as it was some slots after the snapshot. Such a session is torn: it
- * was last used above the snapshot's slot. Everything else in the file is right, but the state hash cannot show that.
+ * Snapshots below BEATS_VERSION may hold the session at the start of a chunk as it was some slots after the snapshot. Such a session is
+ * torn: it was last used above the snapshot's slot. Everything else in the file is right, but the state hash cannot show that.
  * A torn session must never be used as it is. It takes the writes of those slots for done, so a replay of the log would skip them.
  */
 import { SESSION_OUTSTANDING_MAX } from "./limits.ts";

@@ -32,7 +32,7 @@ export type Objection = {
   readonly isAtItsHost?: boolean;
 };
 
-/** A stream that another server has opened. One of 0.4.0 or before names neither `to` nor `run`. */
+/** A stream that another server has opened. A build that does not know LEVEL_SERVING names neither `to` nor `run`. */
 export type Call = {
   /** The other end of its connection, for people. */
   readonly from: string;

@@ -39,7 +39,7 @@ export type Refusal = Extract<StreamEnd, { readonly reason: string }>;
 /** All calls come from the event loop. None follows `onEnd`, `close` or `abort`. */
 export interface StreamEvents {
   onOpen(): void;
-  /** The process that took the stream has named its run. Those of 0.4.0 and before do not. */
+  /** The process that took the stream has named its run. */
   onAnswer(run: string): void;
   /** The peer has read all that was sent before the oldest open `askReceipt`. */
   onReceipt(): void;

@@ -1,6 +1,6 @@
 /**
- * Below LEVEL_SERVING, releases up to 0.8.0 cannot run beside this one (PROTOCOL §4.10). So a server whose directory is below that level
- * asks the other members first, and leaves the directory as it is if one of them still runs such a release.
+ * This build cannot run beside one that serves below LEVEL_SERVING (PROTOCOL §4.10). So a server whose directory is below that level
+ * asks the other members first, and leaves the directory as it is if one of them still runs such a build.
  */
 import { fromBinary } from "@bufbuild/protobuf";
 import { Admin, type StatusResponse, StatusResponseSchema } from "../../api/gen/admin_pb.ts";
@@ -48,7 +48,7 @@ export async function refuseOldMembers(config: ServerConfig, durable: Durable, l
 async function tooOld(members: readonly RosterEntry[], credentials: Credentials, level: number): Promise<readonly string[]> {
   // While a cluster changes between secret and certificates, a member may know only one of them.
   const known = [credentials.securityAfter(0), credentials.securityAfter(1)];
-  // The first builds of 0.1.0 speak only plain text.
+  // A server of the lowest level may speak only plain text.
   const proofs = level === LEVEL_MIN ? [...known, undefined] : known;
   const asked = members.flatMap(({ address }) =>
     proofs.map(async (proof) => ((await isBelowServingLevel(address, proof)) ? [address] : [])),

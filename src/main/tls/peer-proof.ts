@@ -73,7 +73,7 @@ export class PeerProof {
     return `the caller's certificate may be a user's, since client_ca covers it, and ${lack}. ${REMEDY}`;
   }
 
-  /** Anybody can learn a run, so it counts only for a server that names no fingerprint: one of 0.9.0, during an upgrade. */
+  /** Anybody can learn a run, so it counts only for a server that names no fingerprint: a build of level 13, during an upgrade. */
   private isVouched(call: PeerCall, member: string): boolean {
     const { fingerprint, run } = this.vouched.get(member) ?? {};
     return fingerprint === undefined

@@ -85,7 +85,7 @@ export function writeHello(writer: ByteWriter, hello: Hello): void {
   }
 }
 
-/** A Hello of the lowest version ends before the origin. An empty server of 0.5.0 to 0.8.0 sends one. */
+/** A Hello of the lowest version ends before the origin. Some builds of level 13 send one while their disk is empty. */
 export function readHello(reader: ByteReader, peerVersion: number): Hello {
   const diskId = readDiskId(reader);
   const boot = reader.below(BOOTS_END, "a boot count");

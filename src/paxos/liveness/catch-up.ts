@@ -249,7 +249,7 @@ export function onSnapshotOffer(state: ReplicaState, out: Outbox, peer: Peer, { 
   const { catchUp } = state;
   peer.asked = null;
   if (meta.index <= state.decided && needsSnapshot(state)) {
-    return; // a release up to 0.6.0 takes no newer one for us: the request times out, and the next peer is asked
+    return; // too old to replace our state: the request times out, and the next peer is asked
   }
   if (catchUp.asked?.peer === peer.address) {
     catchUp.asked = null;

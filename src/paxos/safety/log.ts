@@ -188,7 +188,7 @@ export function awaitsSnapshot(state: ReplicaState): boolean {
   return isLoading(state) || needsSnapshot(state);
 }
 
-/** Whether a release up to 0.6.0 applied slots before the first snapshot. The log is right, but the state may not be (PROTOCOL §4.7). */
+/** Whether this disk has decided slots, but never got its first snapshot. The log is right, but the state may not be (PROTOCOL §4.7). */
 export function hasSkippedSnapshot(state: Pick<ReplicaState, "durable">): boolean {
   return needsSnapshot(state) && durableDecided(state.durable) > 0;
 }

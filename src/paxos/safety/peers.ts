@@ -192,8 +192,8 @@ export function isFounded(state: ReplicaState): boolean {
 }
 
 /**
- * Whether this server founded an empty cluster, whose configuration has never changed. `synod restore` of 0.9.0 wrote such a
- * first configuration too, but without the label, which only a running server has.
+ * Whether this server founded an empty cluster, whose configuration has never changed. A restored directory of level 13 or below may
+ * hold such a first configuration too, but without the label, which only a running server has.
  */
 export function isFounder(state: ReplicaState): boolean {
   const configuration = hasIdentity(state) ? currentConfiguration(state) : null;

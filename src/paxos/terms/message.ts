@@ -47,13 +47,13 @@ export type DiskMemory = Omit<Beginning, "startBefore"> & { readonly diskId: Dis
 /** First on every connection, and again when the sender gets an identity. */
 export type Hello = {
   readonly kind: "hello";
-  /** The level of the sender's cluster; at least LEVEL_SERVING, except from releases up to 0.8.0. */
+  /** The level of the sender's cluster. We send at least LEVEL_SERVING, but read every level. */
   readonly peerVersion: number;
   /** It travels in the headers of the stream, because a Hello of level 9 cannot grow. Absent from a server of that level's release. */
   readonly build?: Build;
-  /** The address that the sender dialled. It travels in those headers too, from 0.5.0 on. */
+  /** The address that the sender dialled. It travels in those headers too. */
   readonly to?: string;
-  /** The sender's cluster token, if it was given one. It travels in those headers too, from 0.10.0 on. */
+  /** The sender's cluster token, if it was given one. It travels in those headers too. */
   readonly token?: string;
   /** Set by the receiver's links: the sender may be a user and no server. Nothing else comes from it, and it is never answered. */
   readonly isUnproved?: boolean;
@@ -286,7 +286,7 @@ export type Handover = { readonly kind: "handover"; readonly ballot: Ballot };
 /**
  * The sender's `coordinator_priority` in its life `boot`; 0 once it is stopping, and while its links are too slow.
  * `isPaused`: an operator lately moved the office from the sender to a lower priority, so no priority counts for now.
- * With priority 0, where releases up to 0.6.0 ignore that mark, it says that the sender is stopping.
+ * With priority 0, that mark says instead that the sender is stopping.
  */
 export type Priority = { readonly kind: "priority"; readonly boot: number; readonly priority: number; readonly isPaused: boolean };
 export const PRIORITY_MAX = 1000;

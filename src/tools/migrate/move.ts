@@ -42,7 +42,7 @@ export type Plan = { readonly dataDir: string; readonly old: Service; readonly s
 
 export type Findings = {
   readonly to: StoreName;
-  /** Missing if version 0.4.0 has checked. */
+  /** A stored record may lack it. */
   readonly plan?: Plan;
   /** The state before the fence. */
   readonly checked: Converted;

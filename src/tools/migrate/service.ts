@@ -126,7 +126,7 @@ function serviceOf(store: StoreName, config: ServerConfig, given: Given, working
     walDir: walDir && resolve(workingDir, walDir),
     endpoint: urlOf(whole(config.clientAddress), client !== null),
     clientListen: [...at(config.clientListen, config.plainText ? "plain text" : secure), ...at(config.plainListen, "plain text")],
-    // A record of version 0.5.0 lacks these two.
+    // The stored record of a move may lack these two.
     ...({
       withoutGrpc: listeners.filter(({ traits }) => traits.only === "http").map(addressOf),
       withoutJson: listeners.filter(({ traits }) => traits.lackOfGateway !== undefined).map(addressOf),
@@ -154,7 +154,7 @@ function serviceOf(store: StoreName, config: ServerConfig, given: Given, working
     jwtKey: config.jwtKey ?? undefined,
     jwtPublicKey: config.jwtPublicKey ?? undefined,
     tokenTtlMs: config.tokenTtlMs,
-    // A record of version 0.8.0 lacks this one.
+    // The stored record of a move may lack this one.
     ...({ audience: config.audience } as Partial<Pick<ServerConfig, "audience">>),
     hasLocalAdmin: config.adminFrom === "loopback",
     hasOpenMemberList: config.openMemberList === "true",

@@ -1,4 +1,4 @@
-/** Snapshots in the versions that are only read, as 0.8.0 wrote them of one store. Each holds what its version brought. */
+/** Recorded snapshots of one store, in the versions that are only read. Each holds what its version brought. */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { chunksOf, restoreFrom } from "../testing/kit.ts";

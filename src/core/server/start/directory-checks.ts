@@ -56,7 +56,7 @@ export function checkDirectory(durable: Durable, config: ServerConfig): void {
   }
 }
 
-/** Whether a lone founder has the settings of a cluster that has grown, as from a template. A restore by 0.9.0 left no label. */
+/** Whether a lone founder has the settings of a cluster that has grown, as from a template. For the label, see `isFounder`. */
 export function awaitsMembers(durable: Durable, { join, peerUrls }: ServerConfig): boolean {
   // A copy that advertises no URL takes the address of its original, and so finds its own among the others.
   const isCopy = join.includes(lowestAddress(peerUrls.slice(0, 1)) ?? "");
@@ -92,7 +92,7 @@ export function newestConfiguration(durable: Durable): Configuration | undefined
   return configurationsOf(durable).at(-1);
 }
 
-/** Whether the cluster was founded with one member, or restored so by 0.9.0, and has never had another. */
+/** Whether the cluster's first configuration has one member, and it has never had another. */
 function wasAlwaysAlone(durable: Durable): boolean {
   const isFirstOfOne = ({ prevEpoch, roster }: Configuration): boolean => prevEpoch === 0 && roster.length === 1;
   return fingerprintOf(durable) === undefined && configurationsOf(durable).every(isFirstOfOne);

@@ -27,8 +27,8 @@ export function withFolder(settings: RawSettings, folder: string): RawSettings {
 }
 
 /**
- * Up to 0.9.0 these paths began at the working directory. Throws `SettingError` for each that leads to something only from there: the
- * server would make a new store or secret, or miss its `founded_file`.
+ * Throws `SettingError` for each relative path that leads to something from the working directory, but not from the file's folder. The
+ * server would otherwise make a new store or secret, or miss its `founded_file`.
  */
 export function refuseFormerPlaces(settings: RawSettings, folder: string): void {
   const errors = [...settings].flatMap(([name, [raw]]) => {
