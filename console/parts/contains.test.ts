@@ -14,6 +14,11 @@ test("a part is found in any case, and spaces count", () => {
     ["Ann Lee", "n l", true],
     ["AnnLee", "n l", false],
     ["Ann", "ann ", false],
+    ["caf\u00e9", "CAFE\u0301", true],
+    ["cafe", "caf\u00e9", false],
+    ["strasse", "ß", true],
+    ["a\\x09b", "\\u0009B", true],
+    ["a\\x09b", "x09", false],
   ] as const;
   for (const [text, part, isFound] of cases) {
     equal(contains(text, part), isFound, `${part} in ${text}`);

@@ -1,11 +1,9 @@
-/** Searches names that the page already has. */
+/** Searches names that the page already has, by the rule of the servers. */
+import { Pattern } from "../../src/base/pattern.ts";
+import { bytesOf, nameOfText } from "./key-name.ts";
 
-/** Whether `part` is in `text`, ignoring case in all scripts. */
+/** Whether `part` is in `text`. Both may have the escapes with which names are shown. */
 export function contains(text: string, part: string): boolean {
-  return folded(text).includes(folded(part));
-}
-
-/** Capitals join what small letters keep apart: ß and ss, σ and ς, i and ı. The dot is what is left of İ. */
-function folded(text: string): string {
-  return text.toLowerCase().toUpperCase().replaceAll("I\u0307", "I").normalize();
+  const bytes = bytesOf(nameOfText(text));
+  return new Pattern(bytesOf(nameOfText(part))).isIn(bytes, 0, bytes.length);
 }

@@ -34,7 +34,7 @@ function Searchable(): JSX.Element {
   const [typed, setTyped] = useState("");
   const [text, setText] = useState("");
   useEffect(() => {
-    const timer = setTimeout(() => setText(typed.trim()), PAUSE_MS);
+    const timer = setTimeout(() => setText(typed), PAUSE_MS);
     return () => clearTimeout(timer);
   }, [typed]);
   useShortcuts([{ keys: ["/"], label: "Search clients", act: () => box.current?.focus() }]);

@@ -28,10 +28,9 @@ type Props = {
 
 export function Finder({ selected, onSelect, onCreate, children }: Props): JSX.Element {
   const box = useRef<HTMLInputElement>(null);
-  const [typed, setTyped] = useState("");
+  const [text, setText] = useState("");
   const [withDeleted, setWithDeleted] = useState(false);
   const [viewport, setViewport] = useState<Viewport>({ from: 0, end: 0 });
-  const text = typed.trim();
   const isTree = text === "";
   const tree = useTree({ viewport, withDeleted, wanted: selected, isHidden: !isTree || viewport.end === 0 });
   const search = useSearch(text, withDeleted);
@@ -52,8 +51,8 @@ export function Finder({ selected, onSelect, onCreate, children }: Props): JSX.E
           type="search"
           placeholder="Any part of a key"
           aria-label="Search keys"
-          value={typed}
-          onInput={({ currentTarget }) => setTyped(currentTarget.value)}
+          value={text}
+          onInput={({ currentTarget }) => setText(currentTarget.value)}
         />
         {useRights().mayWriteSome && (
           <button type="button" onClick={onCreate}>

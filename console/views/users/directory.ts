@@ -14,8 +14,6 @@ export type Role = { readonly name: string; readonly rights: readonly Right[] };
 
 export type Directory = {
   readonly isEnabled: boolean;
-  /** That of users and roles, before they were read. */
-  readonly revision: bigint;
   readonly users: readonly User[];
   readonly roles: readonly Role[];
   /** How many are left out. */
@@ -33,7 +31,9 @@ const ACCESS: Readonly<Record<number, string>> = {
 const EVERYTHING: Right = { access: "everything", words: "all keys, users and members", keys: [] };
 
 /** What was read at one revision of users and roles, so that a search asks only for those that it has not seen. */
-type Known = Pick<Directory, "isEnabled" | "revision"> & {
+type Known = {
+  readonly isEnabled: boolean;
+  readonly revision: bigint;
   readonly userNames: readonly string[];
   readonly roleNames: readonly string[];
   readonly users: Map<string, User>;
@@ -53,7 +53,7 @@ export class DirectoryReader {
   async read(part: string, signal: AbortSignal): Promise<Directory> {
     const { members } = this;
     const known = await this.refresh();
-    const isWanted = (name: string): boolean => contains(name, part) || contains(shownText(name), part);
+    const isWanted = (name: string): boolean => contains(shownText(name), part);
     const [userNames, roleNames] = [known.userNames.filter(isWanted), known.roleNames.filter(isWanted)];
     const users = await each(userNames, known.users, async (name) => ({
       name,
@@ -64,7 +64,7 @@ export class DirectoryReader {
       rights: name === ROOT_ROLE ? [EVERYTHING] : (await members.read(Auth.method.roleGet, { role: name }, { signal })).perm.map(rightOf),
     }));
     const [moreUsers, moreRoles] = [Math.max(0, userNames.length - SHOWN_MAX), Math.max(0, roleNames.length - SHOWN_MAX)];
-    return { isEnabled: known.isEnabled, revision: known.revision, users, roles, moreUsers, moreRoles };
+    return { isEnabled: known.isEnabled, users, roles, moreUsers, moreRoles };
   }
 
   private async refresh(): Promise<Known> {

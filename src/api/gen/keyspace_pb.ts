@@ -245,7 +245,7 @@ export const UsageResponseSchema: GenMessage<UsageResponse> = /*@__PURE__*/
  */
 export type FindKeysRequest = Message<"synod.FindKeysRequest"> & {
   /**
-   * Bytes anywhere in a key. Letters match in either case; in what is not UTF-8, only a to z do.
+   * Bytes anywhere in a key. Case is ignored, and so is the encoding of accents; in what is not UTF-8, only the case of a to z is.
    *
    * @generated from field: bytes text = 1;
    */

@@ -216,7 +216,7 @@ const SNAPSHOT = `(() => {
   return {
     text: document.body.innerText,
     focus: document.activeElement.matches(${JSON.stringify(CONTROL)}) ? "a control" : document.activeElement.outerHTML.slice(0, 100),
-    search: document.querySelector(".finder input[type=search]")?.value.trim(),
+    search: document.querySelector(".finder input[type=search]")?.value,
     withDeleted: document.querySelector(".finder input[type=checkbox]")?.checked,
     open: rows.filter((row) => row.ariaExpanded === "true").map(nameOf),
     folders: rows.filter((row) => row.ariaExpanded !== null).map(nameOf),

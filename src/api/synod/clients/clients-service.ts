@@ -4,6 +4,7 @@
  */
 
 import { concatBytes } from "../../../base/bytes.ts";
+import { Pattern } from "../../../base/pattern.ts";
 import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
 import { Clients } from "../../gen/clients_pb.ts";
 import type { Uses } from "../../operator/certificates.ts";
@@ -14,7 +15,6 @@ import type { Clocked } from "../../rpc/per-server.ts";
 import { NAME_BYTES_MAX } from "../../rpc/request-bounds.ts";
 import { type Rpc, raw } from "../../rpc/rpc.ts";
 import { turnsOf } from "../../rpc/turns.ts";
-import { Pattern } from "../keyspace/contains.ts";
 import { findCall } from "./find-call.ts";
 import { type LeaseBackend, LeaseList } from "./lease-list.ts";
 import { trafficCall } from "./traffic-call.ts";

@@ -1,9 +1,9 @@
 /** The keys of one lease, as far as a list or a search reads them in one slice. */
 import { equalBytes } from "../../../base/bytes.ts";
+import type { Pattern } from "../../../base/pattern.ts";
 import { utf8Encode } from "../../../base/utf8.ts";
 import type { KvStore } from "../../../core/kv/kv-store.ts";
 import type { Lease } from "../../../core/kv/leases/lease-table.ts";
-import type { Pattern } from "../keyspace/contains.ts";
 
 /** A search reads no more of one lease's keys. */
 export const SEARCHED_KEYS_MAX = 100;

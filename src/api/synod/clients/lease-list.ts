@@ -5,6 +5,7 @@
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { byteString } from "../../../base/bytes.ts";
+import type { Pattern } from "../../../base/pattern.ts";
 import { SHORT_SLICE_UNITS } from "../../../base/slices.ts";
 import type { KvStore, RangeScan } from "../../../core/kv/kv-store.ts";
 import type { Lease } from "../../../core/kv/leases/lease-table.ts";
@@ -12,7 +13,6 @@ import { type Found, leaseId, NO_LEASE, prefixEnd } from "../../../core/kv/model
 import type { Server } from "../../../core/server/server.ts";
 import { type LeaseEntrySchema, ListClientsResponseSchema, type LockClaimSchema } from "../../gen/clients_pb.ts";
 import { encode } from "../../rpc/messages.ts";
-import type { Pattern } from "../keyspace/contains.ts";
 import { cut } from "./cut.ts";
 import { beginningHas, keysOf, lockPrefixOf, SEARCHED_KEYS_MAX } from "./lease-keys.ts";
 

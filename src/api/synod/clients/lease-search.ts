@@ -1,10 +1,11 @@
 /** One page of a search through the leases, in the order of their grants, made in slices. */
+
+import { Pattern } from "../../../base/pattern.ts";
 import { SHORT_SLICE_UNITS } from "../../../base/slices.ts";
 import { utf8Decode } from "../../../base/utf8.ts";
 import type { KvStore } from "../../../core/kv/kv-store.ts";
 import type { Lease, LeaseImage } from "../../../core/kv/leases/lease-table.ts";
 import { newFound } from "../../../core/kv/model.ts";
-import { Pattern } from "../keyspace/contains.ts";
 import { beginningHas, keysOf, lockPrefixOf, SEARCHED_KEYS_MAX } from "./lease-keys.ts";
 
 const FOUND_MAX = 100;

@@ -1,10 +1,10 @@
 /** The watches at this server, those that lag first. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { Pattern } from "../../../base/pattern.ts";
 import { utf8Encode } from "../../../base/utf8.ts";
 import type { Server } from "../../../core/server/server.ts";
 import type { Watcher } from "../../../core/server/watch/watcher.ts";
 import type { ListClientsResponseSchema, WatchEntrySchema } from "../../gen/clients_pb.ts";
-import type { Pattern } from "../keyspace/contains.ts";
 import { BYTES_SHOWN, cut } from "./cut.ts";
 
 const WATCHES_MAX = 100;

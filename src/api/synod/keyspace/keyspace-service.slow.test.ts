@@ -134,15 +134,16 @@ test("a key names its lease, and a listing says how many keys it looked at", asy
   equal((await kit.ask(listPrefix, {})).searched, 3n);
 });
 
-test("a search ignores the case of all letters", async () => {
+test("a search ignores the case of all letters, and how an accent is encoded", async () => {
   const kit = new Kit();
-  const keys = ["ÄPFEL/1", "äpfel/2", "apfel/3", "ΟΔΟΣ", "Москва"];
+  const keys = ["ÄPFEL/1", "äpfel/2", "apfel/3", "ΟΔΟΣ", "Москва", "Straße", "cafe\u0301", `x${"\u0301\u0316".repeat(300_000)}`];
   for (const key of keys) {
     kit.apply({ kind: "put", key: Buffer.from(key), value: bytes("") });
   }
   const find = async (wanted: string) =>
     (await kit.ask(findKeys, { text: Buffer.from(wanted) })).entries.map(({ name }) => `${Buffer.from(name)}`);
   deepEqual(await find("äPf"), ["ÄPFEL/1", "äpfel/2"]);
+  deepEqual([await find("STRASSE"), await find("CAF\u00c9")], [["Straße"], ["cafe\u0301"]]);
   deepEqual(await find("мОСК"), ["Москва"]);
   deepEqual([await find("οδοσ"), await find("οδος")], [["ΟΔΟΣ"], ["ΟΔΟΣ"]]);
 });

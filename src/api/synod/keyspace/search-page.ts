@@ -1,7 +1,8 @@
 /** The keys that contain a text, out of all keys. */
+
+import { Pattern } from "../../../base/pattern.ts";
 import type { KeyWalk } from "../../../core/kv/kv-store.ts";
 import { FIRST_KEY, OPEN_END } from "../../../core/kv/model.ts";
-import { Pattern } from "./contains.ts";
 import { entryOf, KeyPage, keyOf, type PageOptions } from "./key-pages.ts";
 
 export class SearchPage extends KeyPage {

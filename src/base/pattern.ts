@@ -1,29 +1,29 @@
 /**
- * Whether a key contains a text. It reads the store's own bytes in place, each of them once: a search looks at millions of keys, and neither a
- * key nor a text may make that slow (Knuth, Morris and Pratt, Fast Pattern Matching in Strings, 1977).
+ * Whether a name contains a text: the one rule of all searches, at a server and in the console. It reads the store's own bytes in place: a
+ * search looks at millions of keys, and neither a key nor a text may make that slow (Knuth, Morris and Pratt, Fast Pattern Matching in
+ * Strings, 1977).
  */
-import { utf8Decode, utf8Encode } from "../../../base/utf8.ts";
+import { utf8Decode, utf8Encode } from "./utf8.ts";
 
 export class Pattern {
   private readonly given: BytePattern;
-  /** The text in lower case, if it has letters beyond a to z, whose case cannot be ignored byte by byte. */
-  private readonly lowered: BytePattern | undefined;
+  private readonly folded: BytePattern;
 
   constructor(text: Uint8Array) {
     this.given = new BytePattern(text);
-    this.lowered = /(?![A-Za-z])\p{Cased}/u.test(utf8Decode(text) ?? "") ? new BytePattern(inLowerCase(text)) : undefined;
+    this.folded = new BytePattern(fold(text));
   }
 
-  /** Whether the `length` bytes at `from` contain the text, ignoring case. A key that is not text may still have its very bytes. */
+  /**
+   * Whether the `length` bytes at `from` contain the text. Case is ignored, and so is the way in which an accent is encoded. A name that is
+   * not text may still have its very bytes.
+   */
   isIn(bytes: Uint8Array, from: number, length: number): boolean {
-    if (this.given.isIn(bytes, from, length)) {
-      return true;
+    if (isAscii(bytes, from, length)) {
+      return this.folded.isIn(bytes, from, length);
     }
-    if (this.lowered === undefined || isAscii(bytes, from, length)) {
-      return false;
-    }
-    const key = inLowerCase(bytes.subarray(from, from + length));
-    return this.lowered.isIn(key, 0, key.length);
+    const name = fold(bytes.subarray(from, from + length));
+    return this.folded.isIn(name, 0, name.length) || this.given.isIn(bytes, from, length);
   }
 }
 
@@ -65,10 +65,14 @@ const UPPER_Z = 0x5a;
 const CASE = 0x20;
 const ASCII_MAX = 0x7f;
 
-/** A sigma has a form of its own at the end of a word, but a searched text may end within one. */
-function inLowerCase(bytes: Uint8Array): Uint8Array {
-  const text = utf8Decode(bytes);
-  return text === undefined ? bytes : utf8Encode(text.toLowerCase().replaceAll("ς", "σ"));
+/** Normalizing takes the square of the time of a run of accents, so long runs are broken up, as in Unicode's stream-safe format. */
+const MANY_ACCENTS = /\p{M}{30}/gu;
+const GRAPHEME_JOINER = "\u034f";
+
+/** Capitals join what small letters keep apart: ß and ss, σ and ς, i and ı. The dot is what is left of İ. */
+function fold(bytes: Uint8Array): Uint8Array {
+  const capitals = utf8Decode(bytes)?.toLowerCase().toUpperCase().replaceAll("I\u0307", "I");
+  return capitals === undefined ? bytes : utf8Encode(capitals.replace(MANY_ACCENTS, `$&${GRAPHEME_JOINER}`).normalize());
 }
 
 function isAscii(bytes: Uint8Array, from: number, length: number): boolean {
