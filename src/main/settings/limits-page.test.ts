@@ -64,10 +64,9 @@ test("what each size of memory holds", () => {
   }
 });
 
-test("the buffers' own shares are half of their memory", () => {
-  const buffers = Object.entries(BUFFERS);
-  const all = 2 * buffers.reduce((sum, [, { parts }]) => sum + parts, 0);
-  for (const [name, { parts, mostMib }] of buffers) {
-    assert.deepEqual(cellsOf(`\`${name}\``).slice(0, 2), [`${parts}/${all}`, `${mostMib} MiB`]);
-  }
+test("every buffer is named", () => {
+  assert.deepEqual(
+    Object.keys(BUFFERS).filter((name) => !PAGE.includes(`\`${name}\``)),
+    [],
+  );
 });

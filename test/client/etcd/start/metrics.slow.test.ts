@@ -123,8 +123,8 @@ test("Synod counts calls, messages and their bytes", { skip: LACKS_ETCDCTL }, as
   const ours = await countsCalls(t, [LAUNCHER, "server"]);
   assert.equal(sumOf(ours, "etcd_server_feature_enabled LeaseCheckpoint"), 1);
   await t.test("etcd counts the same, and the manual names each of its metrics that Synod lacks", { skip: LACKS_ETCD }, async (t) => {
-    const table = /^\| Absent .*?\n\n/ms.exec(readFileSync(join(ROOT, "docs/reference/metrics.md"), "utf8"))?.[0] ?? "";
-    const absent = [...table.matchAll(/`([\w*]+)`/g)].map(([, name = ""]) => new RegExp(`^${name.replaceAll("*", ".*")}$`));
+    const list = /^Synod lacks .*?\n\n/ms.exec(readFileSync(join(ROOT, "docs/reference/metrics.md"), "utf8"))?.[0] ?? "";
+    const absent = [...list.matchAll(/`([\w*]+)`/g)].map(([, name = ""]) => new RegExp(`^${name.replaceAll("*", ".*")}$`));
     const lacking = namesIn(await countsCalls(t, [ETCD])).filter((name) => !namesIn(ours).includes(name));
     assert.deepEqual(
       lacking.filter((name) => !absent.some((pattern) => pattern.test(name))),
