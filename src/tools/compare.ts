@@ -19,8 +19,10 @@ Earlier versions of keys, users and roles are not compared. A saved file has the
 Exit status: 0 identical, 1 different or a request failed.
 
   synod compare db2:2379           two stores that run
-  synod compare --save before      a store before a move or a restore,
-  synod compare --file before      and the one after it`;
+  synod compare --save before      a store before a move,
+  synod compare --file before      and the one after it
+
+A restore raises the store's revision, so add --values-only after one.`;
 
 /** In its output, "here" is the store of --endpoints. */
 export const compare: Command = {
