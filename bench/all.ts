@@ -18,7 +18,7 @@ import { fullName } from "./common/text.ts";
 import type { Pace } from "./throughput/contest.ts";
 import { FULL, measureAll } from "./throughput/measure.ts";
 import { headline, publishedTable, TABLES } from "./throughput/published.ts";
-import { countsTable, type Run, remarksText, writeLatest } from "./throughput/report.ts";
+import { type Run, remarksText, writeLatest } from "./throughput/report.ts";
 import { API_SERVER, pickRows } from "./throughput/rows.ts";
 import { type Played, scenarioTable } from "./throughput/scenarios.ts";
 
@@ -58,8 +58,7 @@ const PARTS: readonly Part[] = [
   { name: "rows", marks: TABLES, measure: measureRows },
   { name: "wide", marks: [], measure: measureWide },
   { name: "scenarios", marks: [], measure: playScenarios },
-  printedBy("waits", "bench/restart-restore/main.ts", () => (flags.trial ? ["--size=0.01", "--rounds=1"] : ["--size=0.8,8"])),
-  printedBy("start", "bench/start/main.ts", () => (flags.trial ? ["--rounds=1"] : [])),
+  printedBy("waits", "bench/restart-restore/main.ts", () => (flags.trial ? ["--size=0.01", "--rounds=1"] : ["--size=0.8"])),
   printedBy("large", "bench/large-store/main.ts", () => [`--size=${flags.trial ? 0.01 : 1}`]),
   printedBy("archive", "bench/archive/speed.ts", () =>
     flags.trial ? ["--megabytes=1", "--seconds=1"] : ["--megabytes=100", "--seconds=12"],
@@ -124,7 +123,7 @@ async function measureRows(): Promise<void> {
   );
   const publishRun = (soFar: Run): void => {
     publish("api-server", publishedTable(soFar, "api-server"));
-    publish("production", [publishedTable(soFar, "production"), ...countsTable(soFar)].join("\n\n"));
+    publish("production", publishedTable(soFar, "production"));
     publish("benchmark", [publishedTable(soFar, "benchmark"), ...remarksText(soFar)].join("\n\n"));
     publish("headline", headline(soFar, MACHINE.cores));
     if (flags.write) {

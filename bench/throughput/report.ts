@@ -157,7 +157,7 @@ const COUNTED: ReadonlyArray<readonly [keyof Counts, string]> = [
 ];
 
 /** The table of the rows that have counts, if there are any. */
-export function countsTable({ systems, results }: Run): string[] {
+function countsTable({ systems, results }: Run): string[] {
   const lines = results.flatMap(({ row, counts }) => {
     const text = (name: keyof Counts): string => (counts ?? []).map(({ [name]: n }) => (n === undefined ? "?" : numberText(n))).join(" / ");
     const title = `${row.name}, ${row.kind === "idle" ? "each second" : "each call"}`;
