@@ -183,7 +183,7 @@ export type LeaseUser = Message<"synod.LeaseUser"> & {
   lease: bigint;
 
   /**
-   * `address:port` of the client.
+   * `user at address:port`, or `address:port` if the client has no user.
    *
    * @generated from field: string client = 2;
    */
@@ -221,7 +221,7 @@ export type WatchEntry = Message<"synod.WatchEntry"> & {
   rangeEnd: Uint8Array;
 
   /**
-   * `address:port` of the client.
+   * `user at address:port`, or `address:port` if the client has no user.
    *
    * @generated from field: string client = 3;
    */

@@ -16,14 +16,14 @@ type User = { readonly client: string; readonly since: number };
 /** `order` has the keys of `users`, oldest first. To find its first key, a Map passes the places of all that were deleted. */
 const usersOf = perServer(() => ({ users: new Map<LeaseId, User>(), order: new Queue<LeaseId>() }));
 
-/** Notes that the client at `address` asked `server` to grant or renew `lease`. */
-export function noteLeaseUser(server: Clocked, lease: LeaseId, address: string): void {
+/** Notes that `client` asked `server` to grant or renew `lease`. */
+export function noteLeaseUser(server: Clocked, lease: LeaseId, client: string): void {
   const { users, order } = usersOf(server);
   const known = users.get(lease);
-  if (known?.client === address) {
+  if (known?.client === client) {
     return;
   }
-  users.set(lease, { client: address, since: server.clock.nowMicros() });
+  users.set(lease, { client, since: server.clock.nowMicros() });
   if (known === undefined) {
     order.push(lease);
   }

@@ -85,6 +85,12 @@ export class Who {
     return "status" in verdict ? ANONYMOUS : verdict;
   }
 
+  /** The caller as people read it: `ann at 10.0.0.9:5012`, or the address alone if there is no user. */
+  get label(): string {
+    const { name } = this.identity;
+    return name === "" ? this.caller.address : `${name} at ${this.caller.address}`;
+  }
+
   /** An expired JWT starts nothing new. What it has started goes on, as in etcd. */
   get hasExpired(): boolean {
     return hasExpired(this.identity, this.context.guard.server.clock);

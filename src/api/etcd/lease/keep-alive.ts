@@ -106,6 +106,7 @@ class Renewals {
   private readonly server: KeepAliveOptions["server"];
   private readonly stream: ServerStream;
   private readonly who: Who;
+  private readonly client: string;
   private readonly deadline: () => number;
   /** In the order of the requests. */
   private readonly queue = new Queue<Renewal>();
@@ -116,13 +117,13 @@ class Renewals {
     this.server = server;
     this.stream = stream;
     this.who = who;
+    this.client = who.label;
     this.deadline = deadline;
   }
 
   take(message: Uint8Array): void {
     const { server } = this;
     const id = readId(message);
-    noteLeaseUser(server, id, this.stream.caller.address);
     const facts = { deadline: this.deadline(), arrivedAt: server.nowMicros(), revision: server.store.revision };
     const renewal = new Renewal(id, facts, this.send);
     this.queue.push(renewal);
@@ -136,7 +137,7 @@ class Renewals {
     } else if (server.store.auth.isEnabled) {
       this.renew(renewal, false);
     } else {
-      server.leases.renew(id, renewal);
+      this.accept(renewal);
     }
   }
 
@@ -147,13 +148,19 @@ class Renewals {
     checkLeaseKeys(check, renewal.id, (refusal) => {
       const isKnown = isConfirmed || hasAllKeys(server.store.auth, who.id, "write") || server.store.leases.get(renewal.id) !== undefined;
       if (refusal === undefined && isKnown) {
-        server.leases.renew(renewal.id, renewal);
+        this.accept(renewal);
       } else if (refusal !== undefined && (isConfirmed || stream.closed)) {
         renewal.refuse(refusal);
       } else {
         who.confirmRights(() => this.renew(renewal, true));
       }
     });
+  }
+
+  /** Only a client that may renew the lease counts as its user. */
+  private accept(renewal: Renewal): void {
+    noteLeaseUser(this.server, renewal.id, this.client);
+    this.server.leases.renew(renewal.id, renewal);
   }
 
   /** The client sends nothing more. */

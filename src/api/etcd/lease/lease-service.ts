@@ -85,7 +85,10 @@ class LeaseService {
     if (isLogoutId(lease)) {
       throw refusal("lease-exists");
     }
-    noteLeaseUser(this.server, lease, call.responder.caller.address);
+    // The grant of a lease that exists is refused, and its holder stays.
+    if (this.server.store.leases.get(lease) === undefined) {
+      noteLeaseUser(this.server, lease, call.who.label);
+    }
     const encodeReply = (reply: Reply): Uint8Array => {
       const granted = reply.kind === "leaseGranted" ? { ID: reply.lease, TTL: BigInt(reply.ttlSeconds) } : {};
       return encode(wire.LeaseGrantResponseSchema, { header: headerOf(this.server, reply.revision), ...granted });

@@ -72,12 +72,14 @@ export class WatchStream {
   private awaitsRights = false;
   /** Its proof has held at some time. Otherwise each watcher is refused: a client that resumed would only bring the same proof again. */
   private wasProved: boolean;
+  private readonly label: string;
   private readonly unfollow: () => void;
   private timer: TimerHandle | undefined;
 
   constructor(stream: ServerStream, options: WatchStreamOptions) {
     this.stream = stream;
     this.options = options;
+    this.label = options.who.label;
     this.wasProved = isProved(options.who);
     this.unfollow = options.who.follow(() => this.endsByLapse() || this.cancelForbidden());
     stream.onMessage((message) => this.onRequest(message));
@@ -265,7 +267,7 @@ export class WatchStream {
 
   private clientOf(entry: Entry): WatchClient {
     return {
-      address: this.stream.caller.address,
+      label: this.label,
       onEvents: (events, revision) => this.sendEvents(entry, events, revision),
       // Its id stays taken until the client cancels it, as it does when it hears this.
       onCompacted: (lowest) => this.say(0, { watchId: entry.id, canceled: true, compactRevision: BigInt(lowest) }),

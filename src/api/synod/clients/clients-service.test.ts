@@ -31,7 +31,7 @@ class Kit extends StoreBackend {
   }
 
   watch(key: string, state: Watcher["state"], next: number): void {
-    const client = { address: `client of ${key}`, onEvents: () => true, onCompacted: () => {}, onEnd: () => {} };
+    const client = { label: `client of ${key}`, onEvents: () => true, onCompacted: () => {}, onEnd: () => {} };
     const interest = { key: bytes(key), puts: true, deletes: true, withPrevious: false };
     this.watches.all.add(Object.assign(new Watcher(interest, client, { owner: client, since: revision(1), next }), { state }));
   }

@@ -41,8 +41,9 @@ export function watchList({ watches }: WatchBackend, pattern?: Pattern): WatchLi
   };
 }
 
-function isMatch({ interest: { key }, client: { address = "" } }: Watcher, pattern: Pattern): boolean {
-  return pattern.isIn(key, 0, Math.min(key.length, BYTES_SHOWN)) || pattern.isIn(utf8Encode(address), 0, address.length);
+function isMatch({ interest: { key }, client: { label = "" } }: Watcher, pattern: Pattern): boolean {
+  const client = utf8Encode(label);
+  return pattern.isIn(key, 0, Math.min(key.length, BYTES_SHOWN)) || pattern.isIn(client, 0, client.length);
 }
 
 function entryOf({ interest, client, state }: Watcher, behind: number): MessageInitShape<typeof WatchEntrySchema> {
@@ -50,7 +51,7 @@ function entryOf({ interest, client, state }: Watcher, behind: number): MessageI
   return {
     key: cut(key),
     ...(rangeEnd === undefined ? {} : { rangeEnd: cut(rangeEnd) }),
-    client: client.address ?? "",
+    client: client.label ?? "",
     behind: BigInt(behind),
     state,
   };

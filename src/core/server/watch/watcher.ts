@@ -6,8 +6,8 @@ import type { Interest } from "./interest.ts";
 
 /** The client of a watcher. Its methods must not call back into the hub, except to end watchers. */
 export interface WatchClient {
-  /** `address:port`, for people; undefined where there is none. */
-  readonly address?: string;
+  /** Its user and address, for people; undefined where there is none. */
+  readonly label?: string;
   /**
    * Receives the events of whole revisions, in order and complete up to `revision`. Read or pin them before this returns.
    * Return false to refuse them, and call `resume` once there is room: they are then delivered again, perhaps with more.
