@@ -1,18 +1,14 @@
 /** The first sentences of the page: what is wrong, what clients notice, what to do, and whether it is urgent. */
 import type { JSX } from "preact";
-import { useRef } from "preact/hooks";
 import { explain } from "../../../src/api/operator/verdict.ts";
 import type { Cluster } from "../../members/members.ts";
-import { timeOfDay } from "../../parts/format.ts";
 import { coordinatorOf } from "../../parts/server-glyph.tsx";
 
 const TO_DO = { none: "To do", later: "Not urgent", now: "Do this now" } as const;
-const MS_A_SECOND = 1000;
 
 export function VerdictView({ cluster }: { readonly cluster: Cluster }): JSX.Element {
-  const { rows, health, atMs } = cluster;
+  const { rows, health } = cluster;
   const { headline, clients, data, remedy, urgency, otherwise } = explain(rows);
-  const since = useBegin(headline, atMs);
   if (remedy === "" && urgency === "none") {
     const answering = rows.filter(({ status }) => status !== undefined).length;
     const coordinator = coordinatorOf(rows);
@@ -31,12 +27,7 @@ export function VerdictView({ cluster }: { readonly cluster: Cluster }): JSX.Ele
       <h1>{headline}</h1>
       <dl>
         <dt>Clients</dt>
-        <dd>
-          {clients}
-          {since !== undefined &&
-            health.state !== "healthy" &&
-            ` This page first saw it at ${timeOfDay(since)}, ${Math.round((atMs - since) / MS_A_SECOND)} s ago.`}
-        </dd>
+        <dd>{clients}</dd>
         <dt>Data</dt>
         <dd>{data}</dd>
         <dt class="strong">{TO_DO[remedy === "" ? "none" : urgency]}</dt>
@@ -57,15 +48,4 @@ function slowText({ rows, slow }: Cluster): string {
   }
   const who = ids.length === 1 ? `Server ${ids[0]} answers` : `Servers ${ids.join(", ")} answer`;
   return `${who} this page slowly: it shows the last known state.`;
-}
-
-/** When `headline` first appeared; undefined if it already applied when the page was opened. */
-function useBegin(headline: string, atMs: number): number | undefined {
-  const first = useRef(headline);
-  const seen = useRef({ headline, sinceMs: atMs });
-  if (seen.current.headline !== headline) {
-    seen.current = { headline, sinceMs: atMs };
-    first.current = "";
-  }
-  return first.current === headline ? undefined : seen.current.sinceMs;
 }
