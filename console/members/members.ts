@@ -32,8 +32,6 @@ export type Cluster = {
   readonly via: string;
   /** The origin of a server that runs, if the one that the page came from does not answer. A reload would fail then. */
   readonly newHome: string | undefined;
-  /** When they were asked, by this browser's clock. */
-  readonly atMs: number;
 };
 
 /** How long a call waits at least. A server that is silent for this long counts as not answering. */
@@ -81,7 +79,6 @@ export class Members {
 
   /** Asks every server for its status, and moves to a better one where there is one. */
   async gather(): Promise<Cluster> {
-    const atMs = Date.now();
     const status: Asker["status"] = async ({ endpoint }) => this.probes.addTo(await this.statuses.of(endpoint), endpoint);
     const [gathered, isHomeUp] = await Promise.all([
       gatherStatus({ status, refusalOf, isStarting }, this.endpoints),
@@ -96,7 +93,7 @@ export class Members {
     const running =
       rows.find(({ endpoint, status }) => endpoint === this.via && status !== undefined) ?? rows.find(({ failure }) => servesPage(failure));
     const newHome = isHomeUp || running === undefined ? undefined : this.originOf(running.endpoint);
-    this.last = { rows, health: judge(rows), slow, isBreakable, via: this.via, newHome, atMs };
+    this.last = { rows, health: judge(rows), slow, isBreakable, via: this.via, newHome };
     return this.last;
   }
 
@@ -242,8 +239,8 @@ function servesPage(error: unknown): boolean {
  */
 function remembered(rows: readonly ServerRow[], earlier: readonly ServerRow[]): readonly ServerRow[] {
   const view = rows.find(({ status }) => status?.role === "coordinator" && status.blocked === "")?.status;
-  const isRemoved = ({ status, paxosAddress }: ServerRow): boolean =>
-    view !== undefined && status === undefined && paxosAddress !== "" && !membersOf(view).some((one) => one.paxosAddress === paxosAddress);
+  const isRemoved = ({ status, replicaId }: ServerRow): boolean =>
+    view !== undefined && status === undefined && replicaId !== 0 && !membersOf(view).some((one) => Number(one.replicaId) === replicaId);
   const named = rows.flatMap((row) => {
     const before = row.status === undefined && row.replicaId === 0 ? earlier.find(({ endpoint }) => endpoint === row.endpoint) : undefined;
     if (before === undefined || before.replicaId === 0) {

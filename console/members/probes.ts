@@ -6,20 +6,21 @@ const PAUSE_MS = 3000;
 
 export class Probes {
   private readonly ask: (endpoint: string) => Promise<StatusResponse>;
-  private readonly known = new Map<string, { readonly stuck: string | undefined; readonly dueAtMs: number }>();
+  private readonly known = new Map<bigint, { readonly stuck: string | undefined; readonly dueAtMs: number }>();
 
   constructor(ask: (endpoint: string) => Promise<StatusResponse>) {
     this.ask = ask;
   }
 
-  /** `status` with what the last probe of `endpoint` has found. Begins the next one if it is due. */
+  /** `status` with what the last probe of its server has found. Begins the next one if it is due. */
   addTo(status: StatusResponse, endpoint: string): StatusResponse {
-    const { stuck, dueAtMs } = this.known.get(endpoint) ?? { stuck: undefined, dueAtMs: 0 };
+    const id = status.replicaId;
+    const { stuck, dueAtMs } = this.known.get(id) ?? { stuck: undefined, dueAtMs: 0 };
     if (performance.now() >= dueAtMs) {
-      this.known.set(endpoint, { stuck, dueAtMs: Number.POSITIVE_INFINITY });
+      this.known.set(id, { stuck, dueAtMs: Number.POSITIVE_INFINITY });
       this.ask(endpoint).then(
-        (answer) => this.known.set(endpoint, { stuck: answer.stuck, dueAtMs: answer.stuck ? 0 : performance.now() + PAUSE_MS }),
-        () => this.known.delete(endpoint),
+        (answer) => this.known.set(id, { stuck: answer.stuck, dueAtMs: answer.stuck ? 0 : performance.now() + PAUSE_MS }),
+        () => this.known.delete(id),
       );
     }
     return stuck === undefined ? status : { ...status, stuck };

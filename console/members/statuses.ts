@@ -84,7 +84,7 @@ export class Statuses {
         last !== undefined &&
         !(last instanceof Error) &&
         (last.role === "coordinator" || last.blocked !== "") &&
-        last.members.findLast(({ clientAddress }) => clientAddress === endpoint)?.live === false,
+        last.members.findLast(({ clientAddress, kind }) => clientAddress === endpoint && kind !== "other")?.live === false,
     );
   }
 }

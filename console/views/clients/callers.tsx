@@ -1,50 +1,31 @@
-/** Who loads the cluster: the rates of each caller, summed over the servers. A server without counts is named. */
+/** Who loads the cluster: the rates of each caller, summed over its programs and the servers. A server without counts is named. */
 import type { JSX } from "preact";
 import { Clients } from "../../../src/api/gen/clients_pb.ts";
-import {
-  GAP,
-  isQuiet,
-  noRates,
-  type RateRow,
-  type Rates,
-  type Reading,
-  rateText,
-  readingOf,
-  sumOf,
-} from "../../../src/api/operator/traffic.ts";
+import { isQuiet, noRates, type RateRow, type Rates, type Reading, rateText, readingOf, sumOf } from "../../../src/api/operator/traffic.ts";
 import { useCluster, useMembers } from "../../members/context.ts";
 import { useNews } from "../../members/news.ts";
 import { contains } from "../../parts/contains.ts";
 import { sizeText } from "../../parts/format.ts";
 import { nameOf, textOf } from "../../parts/key-name.ts";
+import { Incomplete } from "./incomplete.tsx";
 
 const EVERY_MS = 1000;
-/** Older rates are not shown as those of now. */
-const AGE_MS_MAX = 3 * EVERY_MS;
 const SHOWN_MAX = 10;
 
-/** `text`: only the callers whose name or connection contains it. */
+/** `text`: only the callers whose name contains it. */
 export function Callers({ text }: { readonly text: string }): JSX.Element {
   const members = useMembers();
   const servers = useCluster()?.rows ?? [];
-  const { news } = useNews<Reading & { readonly atMs: number }>(EVERY_MS, async (endpoint, kept) => {
-    const reading = await members.askAt(endpoint, Clients.method.traffic, {}).then(
-      (answer) => readingOf(answer, kept?.answer),
-      () => ({ answer: kept?.answer, gap: GAP.silent }),
-    );
-    return { ...reading, atMs: performance.now() };
-  });
-  const readings = servers.map(({ endpoint, paxosAddress, status }): Reading & { readonly server: string } => {
-    const reading = news.get(endpoint) ?? { gap: GAP.first, atMs: performance.now() };
-    const isCurrent = status !== undefined && performance.now() - reading.atMs < AGE_MS_MAX;
-    return { server: endpoint || paxosAddress, ...(isCurrent ? reading : { gap: GAP.silent }) };
-  });
-  const tables = readings.flatMap(({ table }) => table ?? []);
-  const isWanted = ({ name, connection }: RateRow): boolean => contains(textOf(nameOf(name)), text) || contains(connection, text);
+  const { news, flawAt } = useNews<Reading>(EVERY_MS, async (endpoint, kept) =>
+    readingOf(await members.askAt(endpoint, Clients.method.traffic, {}), kept?.answer),
+  );
+  const tables = servers.flatMap((row) => (flawAt(row) === undefined && news.get(row.replicaId)?.table) || []);
+  const flaws = servers.flatMap((row) => flawAt(row) ?? (news.get(row.replicaId)?.table ? [] : `${row.endpoint} has only begun to count`));
+  const isWanted = ({ name }: RateRow): boolean => contains(textOf(nameOf(name)), text);
   const wanted = tables.map(({ rows, others }) => ({ rows: rows.filter(isWanted), others: text === "" ? others : noRates() }));
   const { rows, others } = sumOf(wanted, "load", SHOWN_MAX);
   const isEmpty = rows.length === 0 && isQuiet(others);
-  const isStarting = readings.every(({ gap }) => gap === GAP.first);
+  const isStarting = tables.length === 0 && servers.every((row) => flawAt(row) === undefined);
   return (
     <section aria-labelledby="callers">
       <h2 id="callers">Callers</h2>
@@ -54,7 +35,7 @@ export function Callers({ text }: { readonly text: string }): JSX.Element {
         <table class="callers">
           <thead>
             <tr>
-              <th>User or address</th>
+              <th>User or machine</th>
               <th class="number">Writes/s</th>
               <th class="number">Reads/s</th>
               <th class="number">Refused/s</th>
@@ -62,7 +43,6 @@ export function Callers({ text }: { readonly text: string }): JSX.Element {
               <th class="number wide">In/s</th>
               <th class="number wide">Out/s</th>
               <th class="number wide">Waiting</th>
-              <th class="wide">Connection</th>
             </tr>
           </thead>
           <tbody>
@@ -73,13 +53,12 @@ export function Callers({ text }: { readonly text: string }): JSX.Element {
           </tbody>
         </table>
       )}
-      {!isStarting &&
-        readings.map(({ server, gap }) => gap !== undefined && <p key={server} class="small fire">{`Incomplete: ${server} ${gap}.`}</p>)}
+      {!isStarting && <Incomplete flaws={flaws} />}
     </section>
   );
 }
 
-type RowProps = { readonly name: JSX.Element; readonly rates: Rates & { readonly waiting?: number; readonly connection?: string } };
+type RowProps = { readonly name: JSX.Element; readonly rates: Rates & { readonly waiting?: number } };
 
 function Row({ name, rates }: RowProps): JSX.Element {
   return (
@@ -92,7 +71,6 @@ function Row({ name, rates }: RowProps): JSX.Element {
       <td class="number wide">{sizeText(Math.ceil(rates.bytesIn))}</td>
       <td class="number wide">{sizeText(Math.ceil(rates.bytesOut))}</td>
       <td class="number wide">{rates.waiting === undefined ? "" : rateText(rates.waiting)}</td>
-      <td class="wide">{rates.connection}</td>
     </tr>
   );
 }

@@ -55,7 +55,7 @@ function Searchable(): JSX.Element {
 }
 
 function Lists({ text }: { readonly text: string }): JSX.Element {
-  const { now, found, error, gaps } = useClients(text);
+  const { now, found, error, flaws } = useClients(text);
   return (
     <>
       <Old error={error} />
@@ -65,7 +65,7 @@ function Lists({ text }: { readonly text: string }): JSX.Element {
         <>
           {found !== undefined && <Limits found={found} />}
           <Locks now={now} found={found} />
-          <Watches now={now} isSearch={text !== ""} gaps={gaps} />
+          <Watches now={now} isSearch={text !== ""} flaws={flaws} />
           <Leases now={now} found={found} />
         </>
       )}

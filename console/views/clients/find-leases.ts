@@ -1,8 +1,8 @@
 /** Searches all leases, a page for each call, by their keys, ids and clients. */
-import { Clients, type ListClientsResponse } from "../../../src/api/gen/clients_pb.ts";
+import { Clients } from "../../../src/api/gen/clients_pb.ts";
 import type { Members } from "../../members/members.ts";
 import { contains } from "../../parts/contains.ts";
-import { bytesOf, nameOfText } from "../../parts/key-name.ts";
+import { bytesOf, nameOfText, shownText } from "../../parts/key-name.ts";
 
 /** What one call of List tells of. */
 const FOUND_MAX = 100;
@@ -25,17 +25,10 @@ export type Search = {
   readonly text: string;
   /** The server that searches. */
   readonly endpoint: string;
-  /** All servers: each knows the addresses of its own clients. */
+  /** All servers: each knows only its own clients. */
   readonly endpoints: readonly string[];
   readonly signal: AbortSignal;
 };
-
-/** Throws if `answer` is from a server that ignores the text of a search. */
-export function checkSearches(endpoint: string, answer: ListClientsResponse): void {
-  if (answer.watchesUnread === undefined) {
-    throw new Error(`${endpoint} runs an older release, which cannot search`);
-  }
-}
 
 export async function findLeases(members: Members, search: Search): Promise<Found> {
   const { endpoint, signal } = search;
@@ -59,14 +52,10 @@ export async function findLeases(members: Members, search: Search): Promise<Foun
   return { leases, hasMore: found.size > FOUND_MAX, hasUnreadKeys, restMs, dueAtMs: performance.now() + restMs };
 }
 
-async function leasesOfClients(members: Members, { text, endpoint: searcher, endpoints, signal }: Search): Promise<readonly bigint[]> {
+async function leasesOfClients(members: Members, { text, endpoints, signal }: Search): Promise<readonly bigint[]> {
   const ask = (endpoint: string) =>
     members.askAt(endpoint, Clients.method.list, { watchesOnly: true }, { signal, timeoutMs: ADDRESSES_MS });
   const answers = await Promise.allSettled(endpoints.map(ask));
-  const own = answers[endpoints.indexOf(searcher)];
-  if (own?.status === "fulfilled") {
-    checkSearches(searcher, own.value);
-  }
   const users = answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value.leaseUsers : []));
-  return users.filter(({ client }) => contains(client, text)).map(({ lease }) => lease);
+  return users.filter(({ client }) => contains(shownText(client), text)).map(({ lease }) => lease);
 }

@@ -1,7 +1,7 @@
 /** The answers of all servers as one, and its parts as people read them. Pure. */
 import type { LeaseEntry, ListClientsResponse, LockClaim, LockEntry, WatchEntry } from "../../../src/api/gen/clients_pb.ts";
 import { countText } from "../../parts/format.ts";
-import { type KeyName, nameOf, textOf } from "../../parts/key-name.ts";
+import { type KeyName, nameOf, shownText, textOf } from "../../parts/key-name.ts";
 
 export type Watch = WatchEntry & { readonly endpoint: string };
 
@@ -15,7 +15,7 @@ export type ClientsNow = {
   readonly leaseCount: number;
   readonly locks: readonly LockEntry[];
   readonly moreLocks: boolean;
-  /** The address of the client that granted or last renewed each lease, as far as a server knows it. */
+  /** The user and address of the client that granted or last renewed each lease, as far as a server knows it. */
   readonly addresses: ReadonlyMap<bigint, string>;
 };
 
@@ -34,7 +34,7 @@ export function joined(all: readonly Told[], full: ListClientsResponse): Clients
     leaseCount: Number(full.leaseCount),
     locks: full.locks,
     moreLocks: full.moreLocks,
-    addresses: new Map(users.map(({ lease, client }) => [lease, client])),
+    addresses: new Map(users.map(({ lease, client }) => [lease, shownText(client)])),
   };
 }
 
@@ -66,7 +66,7 @@ export function leaseText(lease: bigint): string {
   return BigInt.asUintN(64, lease).toString(16);
 }
 
-/** Election candidates give their names. A lock's client is known by its address, or at least by its lease. */
+/** Election candidates give their names. A lock's client is known by its user and address, or at least by its lease. */
 export function claimText({ lease, value }: Pick<LockClaim, "lease" | "value">, addresses: ClientsNow["addresses"]): string {
   return value.length === 0 ? (addresses.get(lease) ?? `lease ${leaseText(lease)}`) : bytesText(value);
 }

@@ -1,6 +1,8 @@
 /** Watches, and whether their clients keep up. */
 import type { JSX } from "preact";
 import { countText } from "../../parts/format.ts";
+import { shownText } from "../../parts/key-name.ts";
+import { Incomplete } from "./incomplete.tsx";
 import { type ClientsNow, rangeText, type Watch } from "./joined.ts";
 
 const SHOWN_MAX = 100;
@@ -8,11 +10,10 @@ const SHOWN_MAX = 100;
 type Props = {
   readonly now: ClientsNow;
   readonly isSearch: boolean;
-  /** The sentences about servers whose watches are missing. */
-  readonly gaps: readonly string[];
+  readonly flaws: readonly unknown[];
 };
 
-export function Watches({ now: { watches, watchCount, watchesUnread }, isSearch, gaps }: Props): JSX.Element {
+export function Watches({ now: { watches, watchCount, watchesUnread }, isSearch, flaws }: Props): JSX.Element {
   const shown = watches.slice(0, SHOWN_MAX);
   return (
     <section aria-labelledby="watches">
@@ -34,7 +35,7 @@ export function Watches({ now: { watches, watchCount, watchesUnread }, isSearch,
             {shown.map((watch, index) => (
               <tr key={index}>
                 <td class="mono">{rangeText(watch)}</td>
-                <td>{watch.client}</td>
+                <td>{shownText(watch.client)}</td>
                 <td class="wide">{watch.endpoint}</td>
                 <td class={`number ${watch.state === "full" ? "fire strong" : ""}`}>{countText(watch.behind)}</td>
                 <td>
@@ -52,11 +53,7 @@ export function Watches({ now: { watches, watchCount, watchesUnread }, isSearch,
         </p>
       )}
       {watchesUnread > 0 && <p class="small soft">Not looked at, because a server has too many: {countText(watchesUnread)}.</p>}
-      {gaps.map((gap) => (
-        <p key={gap} class="small fire">
-          {gap}
-        </p>
-      ))}
+      <Incomplete flaws={flaws} />
     </section>
   );
 }

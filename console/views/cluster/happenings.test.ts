@@ -5,8 +5,8 @@ import { create } from "@bufbuild/protobuf";
 import { HappeningSchema } from "../../../src/api/gen/recording_pb.ts";
 import { Happenings } from "../../../src/core/server/recording/happenings.ts";
 import { SILENT_LOGGER } from "../../../src/core/server/terms/logger.ts";
-import { type ReplicaId, replicaId, UNASSIGNED } from "../../../src/paxos/terms/ids.ts";
-import { namedBy, newestOf } from "./happenings.ts";
+import { type ReplicaId, replicaId } from "../../../src/paxos/terms/ids.ts";
+import { newestOf } from "./happenings.ts";
 
 const at = (atMs: number, text: string) => create(HappeningSchema, { atMs: BigInt(atMs), text });
 
@@ -34,11 +34,6 @@ function reportOf(self: ReplicaId, text: string) {
   happenings.log("warn", "blocked", text);
   return at(0, happenings.after(0)[0]?.text ?? "");
 }
-
-test("a server without an id goes by its address", () => {
-  const { text } = namedBy("a:1", reportOf(UNASSIGNED, "Nobody knows this server."));
-  deepEqual(text, "The server at a:1 reports: Nobody knows the server at a:1.");
-});
 
 test("the views of real servers are told together", () => {
   const lists = [1, 2].map((id) => [reportOf(replicaId(id), "No quorum.")]);

@@ -9,11 +9,6 @@ export type Event = { readonly atMs: number; readonly text: string };
 /** How a server begins a line that is only its own view. */
 const REPORT = /^Server (\d+) reports: /;
 
-/** A server that has no id yet calls itself "this server". In a list of several it goes by its address. */
-export function namedBy(endpoint: string, happening: Happening): Happening {
-  return { ...happening, text: happening.text.replace(/\b(T|t)his server\b/g, (_, first) => `${first}he server at ${endpoint}`) };
-}
-
 /** The newest `many`, the newest first, each told once. Servers that report the same are named together. */
 export function newestOf(lists: Iterable<readonly Happening[]>, many: number): readonly Event[] {
   const all = [...lists]

@@ -4,7 +4,7 @@ import { type Happening, Recording } from "../../../src/api/gen/recording_pb.ts"
 import { useMembers } from "../../members/context.ts";
 import { useNews } from "../../members/news.ts";
 import { Old } from "../../parts/old.tsx";
-import { namedBy, newestOf } from "./happenings.ts";
+import { newestOf } from "./happenings.ts";
 import { momentText } from "./moment-text.ts";
 
 const EVERY_MS = 1000;
@@ -15,7 +15,7 @@ export function Lately(): JSX.Element {
   const members = useMembers();
   const { news, error } = useNews(EVERY_MS, async (endpoint, kept: readonly Happening[] = []) => {
     const { happenings } = await members.askAt(endpoint, Recording.method.happenings, { after: kept.at(-1)?.number ?? 0n });
-    return [...kept, ...happenings.map((one) => namedBy(endpoint, one))].slice(-KEPT);
+    return [...kept, ...happenings].slice(-KEPT);
   });
   const events = newestOf(news.values(), SHOWN);
   return (
