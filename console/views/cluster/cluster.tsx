@@ -1,6 +1,5 @@
 /** The cluster view: a verdict, the trace of one write, rates, and recent events. */
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
 import { useCluster } from "../../members/context.ts";
 import { Lately } from "./lately.tsx";
 import { Rates } from "./rates/rates.tsx";
@@ -10,15 +9,14 @@ import "./cluster.css";
 
 export function ClusterView(): JSX.Element {
   const cluster = useCluster();
-  const [elections, setElections] = useState<readonly number[]>([]);
   if (cluster === undefined) {
     return <p class="wrap soft">Asking the servers ...</p>;
   }
   return (
     <div class="wrap cluster">
       <VerdictView cluster={cluster} />
-      <Follow onElection={(atMs) => setElections((known) => (known.includes(atMs) ? known : [...known, atMs]))} />
-      <Rates elections={elections} />
+      <Follow />
+      <Rates />
       <Lately />
     </div>
   );

@@ -119,7 +119,7 @@ test("an election is told as it was", { skip: LACKS_BROWSER }, async (t) => {
     page.setDefaultTimeout(PATIENCE_MS);
 
     await t.test("the chosen last election gives way to a new one", async () => {
-      await page.locator(".rates .election").first().waitFor({ state: "attached" });
+      await page.locator(".space-time svg").first().waitFor();
       await button(page, "election").click();
       await killCoordinator(cluster, first);
       await page.locator(".space-time").getByText("not heard").first().waitFor();
@@ -129,8 +129,8 @@ test("an election is told as it was", { skip: LACKS_BROWSER }, async (t) => {
       await cluster.awaitVoters(rest);
       await cluster.admin().changeMembers({ kind: "remove", replica: Number(replicaId) });
       const later = await open({ server: home });
-      await later.locator(".rates .election").first().waitFor({ state: "attached" });
       await button(later, "election").click();
+      await later.locator(".space-time").getByText("not heard").first().waitFor();
       const told = await story(later);
       match(told, /[34] of 5 have promised: a quorum\./);
       match(told, new RegExp(`no longer hears server ${replicaId}\\b`));
@@ -138,14 +138,14 @@ test("an election is told as it was", { skip: LACKS_BROWSER }, async (t) => {
       await later.context().close();
     });
 
-    await t.test("its mark leaves the chart after two minutes", async () => {
+    await t.test("its pause leaves the chart after two minutes", async () => {
       // The chart's time is that of the servers' answers. These say that the minutes have passed.
       await page.route(/Recording\/Observe/, async (route) => {
         const response = await route.fetch();
         const json = { newest: String(Math.floor((Date.now() + BEYOND_CHART_MS) / 250)) };
         await route.fulfill({ response, json });
       });
-      await until("the marks to go", async () => ((await page.locator(".rates .election, .rates .gap").count()) === 0 ? true : null));
+      await until("the marks to go", async () => ((await page.locator(".rates .gap").count()) === 0 ? true : null));
       await page.unrouteAll({ behavior: "ignoreErrors" });
     });
   });

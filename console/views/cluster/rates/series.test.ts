@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { ObserveResponseSchema } from "../../../../src/api/gen/recording_pb.ts";
-import { added, lastSecond, pointOf, ratesOf, seriesOf } from "./series.ts";
+import { added, pointOf, ratesOf, recentOf, seriesOf } from "./series.ts";
 
 const observed = (init: MessageInitShape<typeof ObserveResponseSchema>) => create(ObserveResponseSchema, init);
 const NEWEST = 1000n;
@@ -24,7 +24,7 @@ test("the servers' writes are one line, and what a server told is kept when it d
   equal(endMs, END_MS);
   deepEqual([points.at(-1)?.writes, points.at(-2)?.writes, points.at(-9)?.writes], [5, 0, 10]);
   equal(points.at(-2)?.medianUs, undefined);
-  equal(lastSecond([one, later]).writes, 3, "15 writes in five seconds");
+  equal(recentOf([one, later]).writes, 15);
 });
 
 test("latency: one slow write among a hundred moves the 99th percentile, not the median", () => {
@@ -34,42 +34,50 @@ test("latency: one slow write among a hundred moves the 99th percentile, not the
   ok(p99Us !== undefined && p99Us > 8000 && p99Us <= 9000, `${p99Us}`);
 });
 
+const gapOf = (agoMs: number, lengthMs: number) => ({ fromMs: BigInt(END_MS - agoMs), lengthMs });
+/** A write in each of the pieces that these times fall into. */
+const writesAt = (...agoMs: readonly number[]) =>
+  agoMs.map((ms) => ({ number: BigInt(Math.floor((END_MS - ms) / 250)), writes: 1, latencies: [1], longestUs: 60 }));
+/** How long ago each pause began, its length, and whether it goes on. */
+const pausesOf = (...answers: ReadonlyArray<Omit<MessageInitShape<typeof ObserveResponseSchema>, "$typeName">>) =>
+  seriesOf(answers.map((one) => added(undefined, observed({ newest: NEWEST, ...one })))).pauses.map(({ fromMs, endMs, isOpen }) => [
+    END_MS - fromMs,
+    endMs - fromMs,
+    isOpen,
+  ]);
+
 test("a gap that several servers tell of is one, the longest; one that goes on ends now", () => {
-  const gap = (fromMs: number, lengthMs: number) => ({ fromMs: BigInt(fromMs), lengthMs });
-  const lists = [
-    added(undefined, observed({ newest: NEWEST, gaps: [gap(END_MS - 9000, 38), gap(END_MS - 5000, 20)], waitingMs: 700, waiting: 1 })),
-    added(undefined, observed({ newest: NEWEST, gaps: [gap(END_MS - 8990, 25)] })),
-  ];
-  deepEqual(
-    seriesOf(lists).pauses.map(({ fromMs, endMs, isOpen }) => [END_MS - fromMs, endMs - fromMs, isOpen]),
-    [
-      [9000, 38, false],
-      [5000, 20, false],
-      [700, 700, true],
-    ],
-  );
+  const one = { gaps: [gapOf(9000, 38), gapOf(5000, 620)], pieces: writesAt(8962, 4380), waitingMs: 700 };
+  deepEqual(pausesOf(one, { gaps: [gapOf(8990, 25)] }), [
+    [9000, 38, false],
+    [5000, 620, false],
+    [700, 700, true],
+  ]);
 });
 
-test("a refused write does not end a gap, an answered one does", () => {
-  const gaps = [3000, 2200, 1400].map((agoMs) => ({ fromMs: BigInt(END_MS - agoMs), lengthMs: 500 }));
-  const pausesWith = (pieces: MessageInitShape<typeof ObserveResponseSchema>["pieces"]) =>
-    seriesOf([added(undefined, observed({ newest: NEWEST, gaps, waitingMs: 300, waiting: 1, pieces: pieces ?? [] }))]).pauses;
-  deepEqual(
-    pausesWith([]).map(({ fromMs, endMs, isOpen }) => [endMs - fromMs, isOpen]),
-    [[3000, true]],
-  );
-  const answer = { number: BigInt(Math.floor((END_MS - 1700) / 250)), writes: 1, latencies: [1], longestUs: 60 };
-  deepEqual(
-    pausesWith([answer]).map(({ fromMs, endMs }) => endMs - fromMs),
-    [1300, 1400],
-  );
+test("a refused write does not end a pause, however late the next one comes; an answered one does", () => {
+  const gaps = [gapOf(17_000, 728), gapOf(12_000, 500), gapOf(4000, 500)];
+  deepEqual(pausesOf({ gaps }), [[17_000, 17_000, true]]);
+  deepEqual(pausesOf({ gaps }, { pieces: writesAt(8000, 1000) }), [
+    [17_000, 9000, false],
+    [4000, 3000, false],
+  ]);
+});
+
+test("the wait at a server that is cut off is no pause while another answers", () => {
+  const pieces = writesAt(...Array.from({ length: 40 }, (_, index) => 250 * (index + 1)));
+  deepEqual(pausesOf({ gaps: [gapOf(9000, 5000)], waitingMs: 3000 }, { pieces }), []);
+});
+
+test("a gap that is timed just after the piece of its answer is over", () => {
+  deepEqual(pausesOf({ gaps: [gapOf(5040, 41)], pieces: writesAt(5001) }), [[5040, 41, false]]);
 });
 
 test("of many gaps the longest are shown, and one that goes on", () => {
-  const gaps = [30, 90, 40, 80, 50, 70, 60].map((lengthMs, index) => ({ fromMs: BigInt(END_MS - 9000 + index * 1200), lengthMs }));
-  const { pauses } = seriesOf([added(undefined, observed({ newest: NEWEST, gaps, waitingMs: 20, waiting: 1 }))]);
+  const gaps = [30, 90, 40, 80, 50, 70, 60].map((lengthMs, index) => gapOf(9000 - index * 1000, lengthMs));
+  const pieces = writesAt(...gaps.map(({ fromMs }) => END_MS - Number(fromMs)));
   deepEqual(
-    pauses.map(({ fromMs, endMs }) => endMs - fromMs),
+    pausesOf({ gaps, pieces, waitingMs: 20 }).map(([, lengthMs]) => lengthMs),
     [90, 80, 50, 70, 60, 20],
   );
 });
@@ -88,13 +96,13 @@ test("where every write takes long, its time is not a gap", () => {
   );
 });
 
-test("few writes have a steady rate, and many that of the last second, also at a server that answers late", () => {
+test("the line has the writes of each second, and the figures those of five, also at a server that answers late", () => {
   const told = (newest: bigint, writes: number, every: number) => {
     const numbers = Array.from({ length: 40 / every }, (_, index) => newest - BigInt(index * every + every - 1));
     return added(undefined, observed({ newest, pieces: numbers.map((number) => ({ number, writes, latencies: [writes] })) }));
   };
   const few = [told(NEWEST, 1, 2)];
-  equal(lastSecond(few).writes, 2);
+  equal(recentOf(few).writes, 10);
   deepEqual(new Set(ratesOf(seriesOf(few).points).slice(-20)), new Set([2]));
-  equal(lastSecond([told(NEWEST, 50, 1), told(NEWEST - 6n, 25, 1)]).writes, 300);
+  equal(recentOf([told(NEWEST, 50, 1), told(NEWEST - 6n, 25, 1)]).writes, 1500);
 });

@@ -4,11 +4,12 @@
  */
 import type { Gap, ObserveResponse, Piece } from "../../../../src/api/gen/recording_pb.ts";
 
-export const PIECE_MS = 250;
+const PIECE_MS = 250;
 const US_A_MS = 1000;
-export const PIECES_A_SECOND = 4;
+const PIECES_A_SECOND = 4;
 /** The last two minutes. */
 export const SHOWN_PIECES = 480;
+export const SHOWN_MS = SHOWN_PIECES * PIECE_MS;
 /** The first bucket ends here, each next one at twice that. */
 const FIRST_BUCKET_US = 64;
 const HALF = 0.5;
@@ -17,12 +18,11 @@ const P99 = 0.99;
 const GAP_WRITES = 4;
 /** On a busy machine there are many. The longest are what clients felt; more marks would hide the lines. */
 const PAUSES_MAX = 5;
-/** Clients try a refused write again within this time. */
-const RETRY_MS = 1000;
+/** A server times the end of a gap a moment after the answer that has ended it, so perhaps in the next piece. */
+const GAP_END_LATE_MS = 10;
 
-/** Few writes are counted over a longer time, or their rate would jump between 0 and twice its value. */
-const QUIET_PIECES = 5 * PIECES_A_SECOND;
-const QUIET_WRITES_MAX = 100;
+/** The figures beside the strips cover this time. In a shorter one, the rate of few writes would jump. */
+export const RECENT_SECONDS = 5;
 /** A server whose answers end earlier than this before the newest is taken for dead. */
 const BEHIND_PIECES_MAX = 3 * PIECES_A_SECOND;
 
@@ -41,8 +41,9 @@ export type Point = {
   readonly medianUs: number | undefined;
   readonly p99Us: number | undefined;
 };
-/** A period in which writes waited and none was answered. */
-export type Pause = { readonly fromMs: number; readonly endMs: number; readonly isOpen: boolean };
+type Period = { readonly fromMs: number; readonly endMs: number };
+/** The time from when a write began to wait until any server answered one. */
+export type Pause = Period & { readonly isOpen: boolean };
 
 export type Series = {
   /** The oldest first; the last one ends at `endMs`. */
@@ -66,13 +67,14 @@ export function added(kept: Told | undefined, { pieces, gaps, newest, waitingMs 
 
 /** `lists` come from all servers. A dead server's list ends early, but is still used. */
 export function seriesOf(lists: readonly Told[]): Series {
-  const newest = lists.reduce((most, one) => (one.newest > most ? one.newest : most), 0n);
+  const newest = newestOf(lists);
   const byPlace = Array.from({ length: SHOWN_PIECES }, (): Piece[] => []);
   for (const piece of lists.flatMap(({ pieces }) => pieces)) {
     byPlace[SHOWN_PIECES - 1 - Number(newest - piece.number)]?.push(piece);
   }
   const endMs = Number(newest + 1n) * PIECE_MS;
-  return { points: byPlace.map(pointOf), endMs, pauses: pausesOf(lists, newest, endMs) };
+  const points = byPlace.map(pointOf);
+  return { points, endMs, pauses: pausesOf(lists, points, endMs) };
 }
 
 /** Combines pieces, from one interval or several, into a point. */
@@ -81,22 +83,22 @@ export function pointOf(pieces: readonly Piece[]): Point {
   return { writes, medianUs: quantile(pieces, HALF), p99Us: quantile(pieces, P99) };
 }
 
-/** Writes a second at each point. */
+/** The writes of the second up to each point. */
 export function ratesOf(points: readonly Point[]): readonly number[] {
-  return points.map(({ writes }, index) => {
-    const lately = points.slice(Math.max(0, index + 1 - QUIET_PIECES), index + 1).reduce((sum, point) => sum + point.writes, 0);
-    return (lately > QUIET_WRITES_MAX ? writes : lately / QUIET_PIECES) * PIECES_A_SECOND;
-  });
+  return points.map((_, index) =>
+    points.slice(Math.max(0, index + 1 - PIECES_A_SECOND), index + 1).reduce((sum, { writes }) => sum + writes, 0),
+  );
 }
 
-/** The last second of all servers, for the numbers; with few writes, the last five. `writes` is the rate. */
-export function lastSecond(lists: readonly Told[]): Point {
-  const newest = lists.reduce((most, one) => (one.newest > most ? one.newest : most), 0n);
+/** The last RECENT_SECONDS of all servers. */
+export function recentOf(lists: readonly Told[]): Point {
   // Each server by its own newest piece: one that answers late has not stopped writing.
-  const living = lists.filter((one) => newest - one.newest <= BEHIND_PIECES_MAX);
-  const last = (count: number): Point => pointOf(living.flatMap((one) => one.pieces.filter(({ number }) => one.newest - number < count)));
-  const quiet = last(QUIET_PIECES);
-  return quiet.writes > QUIET_WRITES_MAX ? last(PIECES_A_SECOND) : { ...quiet, writes: (quiet.writes * PIECES_A_SECOND) / QUIET_PIECES };
+  const living = lists.filter(({ newest }) => newestOf(lists) - newest <= BEHIND_PIECES_MAX);
+  return pointOf(living.flatMap(({ pieces, newest }) => pieces.filter(({ number }) => newest - number < RECENT_SECONDS * PIECES_A_SECOND)));
+}
+
+function newestOf(lists: readonly Told[]): bigint {
+  return lists.reduce((most, { newest }) => (newest > most ? newest : most), 0n);
 }
 
 /** The latency below which `share` of the writes lie, interpolated within a bucket. */
@@ -123,24 +125,19 @@ function quantile(pieces: readonly Piece[], share: number): number | undefined {
 }
 
 /** Several servers report the same gap. The longest report is what clients felt. */
-function pausesOf(lists: readonly Told[], newest: bigint, endMs: number): readonly Pause[] {
-  const over = lists
-    .flatMap(({ gaps }) => gaps)
-    .map(({ fromMs, lengthMs }): Pause => ({ fromMs: Number(fromMs), endMs: Number(fromMs) + lengthMs, isOpen: false }))
-    .filter((pause) => pause.endMs > endMs - SHOWN_PIECES * PIECE_MS); // a dead server's list keeps its old gaps
-  const open = lists.flatMap(({ waitingSinceMs, newest: last }): Pause[] =>
-    waitingSinceMs === undefined || newest - last > PIECES_A_SECOND ? [] : [{ fromMs: waitingSinceMs, endMs, isOpen: true }],
-  );
-  const commonMs =
-    (quantile(
-      lists.flatMap(({ pieces }) => pieces),
-      HALF,
-    ) ?? 0) / US_A_MS;
-  const answered = new Set(lists.flatMap(({ pieces }) => pieces.flatMap(({ number, writes }) => (writes > 0 ? [Number(number)] : []))));
-  const gaps = joined([...over, ...open], answered).filter((pause) => pause.endMs - pause.fromMs > commonMs * GAP_WRITES);
+function pausesOf(lists: readonly Told[], points: readonly Point[], nowMs: number): readonly Pause[] {
+  const reported = lists.flatMap(({ gaps, waitingSinceMs, newest }): Period[] => [
+    ...gaps.map(({ fromMs, lengthMs }) => ({ fromMs: Number(fromMs), endMs: Number(fromMs) + lengthMs })),
+    ...(waitingSinceMs === undefined ? [] : [{ fromMs: waitingSinceMs, endMs: Number(newest + 1n) * PIECE_MS }]),
+  ]);
+  const commonMs = (pointOf(lists.flatMap(({ pieces }) => pieces)).medianUs ?? 0) / US_A_MS;
+  const pauses = reported
+    .filter(({ endMs }) => endMs > nowMs - SHOWN_MS) // a dead server's list keeps its old gaps
+    .flatMap((gap) => pauseOf(gap, points, nowMs) ?? [])
+    .filter((pause) => lengthOf(pause) > commonMs * GAP_WRITES);
   const kept: Pause[] = [];
-  for (const pause of gaps.sort((a, b) => b.endMs - b.fromMs - (a.endMs - a.fromMs))) {
-    if (!kept.some(({ fromMs, endMs: end }) => pause.fromMs < end && fromMs < pause.endMs)) {
+  for (const pause of pauses.sort((a, b) => lengthOf(b) - lengthOf(a))) {
+    if (!kept.some(({ fromMs, endMs }) => pause.fromMs < endMs && fromMs < pause.endMs)) {
       kept.push(pause);
     }
   }
@@ -148,26 +145,25 @@ function pausesOf(lists: readonly Told[], newest: bigint, endMs: number): readon
   return kept.filter(({ isOpen }, index) => isOpen || index < PAUSES_MAX).sort((a, b) => a.fromMs - b.fromMs);
 }
 
-/** A server's gap also ends when it refuses what waited. For clients it goes on, up to the first answer. `answered`: the pieces with writes. */
-function joined(pauses: readonly Pause[], answered: ReadonlySet<number>): readonly Pause[] {
-  const whole: Pause[] = [];
-  for (const pause of pauses.toSorted((a, b) => a.fromMs - b.fromMs)) {
-    const last = whole.at(-1);
-    if (last !== undefined && pause.fromMs - last.endMs < RETRY_MS && !hasAnswer(answered, last.endMs, pause.fromMs)) {
-      whole[whole.length - 1] = { fromMs: last.fromMs, endMs: Math.max(last.endMs, pause.endMs), isOpen: last.isOpen || pause.isOpen };
-    } else {
-      whole.push(pause);
-    }
+/**
+ * One server's gap as a pause of the whole cluster; undefined if other servers answered all the while. A gap also ends when its writes are
+ * refused or given up, but the pause goes on until one is answered.
+ */
+function pauseOf(gap: Period, points: readonly Point[], nowMs: number): Pause | undefined {
+  const startOf = (index: number): number => nowMs - SHOWN_MS + index * PIECE_MS;
+  const isInGap = (index: number): boolean => gap.fromMs < startOf(index + 1) && startOf(index) < gap.endMs - GAP_END_LATE_MS;
+  const silent = points.findIndex(({ writes }, index) => writes === 0 && isInGap(index));
+  if (silent < 0) {
+    return lengthOf(gap) < 2 * PIECE_MS ? { ...gap, isOpen: false } : undefined; // a short one fits between the writes of two pieces
   }
-  return whole;
+  const fromMs = silent === 0 ? gap.fromMs : Math.max(gap.fromMs, startOf(silent - 1));
+  const answered = points.findIndex(({ writes }, index) => writes > 0 && index > silent);
+  if (answered < 0) {
+    return { fromMs, endMs: nowMs, isOpen: true };
+  }
+  return { fromMs, endMs: isInGap(answered) && !isInGap(answered + 1) ? gap.endMs : startOf(answered), isOpen: false };
 }
 
-function hasAnswer(answered: ReadonlySet<number>, aMs: number, bMs: number): boolean {
-  const last = Math.floor(Math.max(aMs, bMs) / PIECE_MS);
-  for (let piece = Math.floor(Math.min(aMs, bMs) / PIECE_MS); piece <= last; piece += 1) {
-    if (answered.has(piece)) {
-      return true;
-    }
-  }
-  return false;
+export function lengthOf({ fromMs, endMs }: Period): number {
+  return endMs - fromMs;
 }

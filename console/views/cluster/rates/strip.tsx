@@ -3,9 +3,9 @@
  * their colours from the page.
  */
 import type { JSX } from "preact";
-import { countText, duration } from "../../../parts/format.ts";
+import { duration } from "../../../parts/format.ts";
 import { useWidth } from "../../../parts/use-width.ts";
-import { type Pause, PIECE_MS, SHOWN_PIECES } from "./series.ts";
+import { lengthOf, type Pause, SHOWN_MS, SHOWN_PIECES } from "./series.ts";
 
 const HEIGHT = 84;
 /** Room for the names of gaps above the lines, or of times below them. */
@@ -30,7 +30,6 @@ type Props = {
   readonly nameOf: (value: number) => string;
   readonly endMs: number;
   readonly pauses: readonly Pause[];
-  readonly elections: readonly number[];
   /** Whether gaps are named in this strip; the other one names the times. */
   readonly namesGaps: boolean;
 };
@@ -40,9 +39,8 @@ export function Strip(props: Props): JSX.Element {
   return <div ref={ref}>{width > 0 && <Lines {...props} width={width} />}</div>;
 }
 
-function Lines({ label, lines, nameOf, endMs, pauses, elections, namesGaps, width }: Props & { readonly width: number }): JSX.Element {
-  const spanMs = SHOWN_PIECES * PIECE_MS;
-  const xOf = (ms: number): number => ((ms - endMs) / spanMs + 1) * width;
+function Lines({ label, lines, nameOf, endMs, pauses, namesGaps, width }: Props & { readonly width: number }): JSX.Element {
+  const xOf = (ms: number): number => ((ms - endMs) / SHOWN_MS + 1) * width;
   const [top, bottom] = namesGaps ? [ROOM, HEIGHT] : [0, HEIGHT - ROOM];
   const named = namesGaps ? namedOf(pauses, xOf, width) : new Map<Pause, Name>();
   const highest = Math.max(0, ...lines.flatMap((line) => line.map((value) => value ?? 0)));
@@ -57,25 +55,13 @@ function Lines({ label, lines, nameOf, endMs, pauses, elections, namesGaps, widt
           {nameOf(most / 2)}
         </text>
       )}
-      {elections
-        .filter((ms) => xOf(ms) >= 0)
-        .map((ms) => (
-          <rect
-            key={ms}
-            class="election"
-            x={Math.min(xOf(ms), width - GAP_WIDTH_MIN)}
-            y={top}
-            width={GAP_WIDTH_MIN}
-            height={bottom - top}
-          />
-        ))}
       {pauses.map((pause) => (
         <Gap key={pause.fromMs} {...placeOf(pause, xOf, width)} top={top} bottom={bottom} name={named.get(pause)} />
       ))}
       {lines.map((line, index) => (
         <path key={index} class={index === 0 ? "line" : "line faint"} d={pathOf(line, width / SHOWN_PIECES, yOf)} />
       ))}
-      {!namesGaps && <Times width={width} seconds={spanMs / 1000} />}
+      {!namesGaps && <Times width={width} seconds={SHOWN_MS / 1000} />}
     </svg>
   );
 }
@@ -105,10 +91,6 @@ function namedOf(pauses: readonly Pause[], xOf: (ms: number) => number, width: n
     }
   }
   return names;
-}
-
-function lengthOf({ fromMs, endMs }: Pause): number {
-  return endMs - fromMs;
 }
 
 type GapProps = Place & { readonly top: number; readonly bottom: number; readonly name: Name | undefined };
@@ -160,6 +142,3 @@ function roundUp(value: number): number {
   const power = 10 ** Math.floor(Math.log10(value));
   return ([1, 2, 4, 8, 10].find((factor) => factor * power >= value) ?? 10) * power;
 }
-
-export const nameOfRate = (value: number): string => countText(value);
-export const nameOfLatency = (us: number): string => duration(us);

@@ -1,7 +1,7 @@
 /** Follows one write or one election through the servers: what to follow, its picture, and why there is none. */
 
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import { duration } from "../../../parts/format.ts";
 import { Old } from "../../../parts/old.tsx";
 import { Servers } from "../servers.tsx";
@@ -19,8 +19,7 @@ const NOTHING: Readonly<Record<Subject, string>> = {
 };
 const HELD = "This write stays until you choose Play or “newest write”.";
 
-/** `onElection` is called with the time of each election that is found. */
-export function Follow({ onElection }: { readonly onElection: (atMs: number) => void }): JSX.Element {
+export function Follow(): JSX.Element {
   const [{ subject, round }, setChoice] = useState<{ readonly subject: Subject; readonly round: number }>({ subject: "newest", round: 0 });
   const wantsNewer = useRef(true);
   const polled = {
@@ -35,7 +34,6 @@ export function Follow({ onElection }: { readonly onElection: (atMs: number) => 
   wantsNewer.current = subject === "newest" && (wanted === undefined || playback.mode === "over");
   // A write that is playing is not asked for, so the election's poll tells whether the coordinator answers.
   const error = polled[subject].error ?? polled.election.error;
-  useEffect(() => election && onElection(election.atMs), [election]);
   const nothing = error === undefined ? NOTHING[subject] : "";
   const meanwhile = picture === undefined ? "" : `This is the last election. ${nothing}`;
   return (
