@@ -11,8 +11,8 @@ export const VISITOR: Login = { user: "", token: "" };
 const NAME = "token";
 const USER = "user";
 const LOGGED_OUT = "logged-out";
-/** Some programs escape the equals sign of a link. */
-const LINK = /^#token(?:=|%3D)(.*)$/i;
+/** Some programs escape the equals sign of a link. A view may follow the token. */
+const LINK = /^#token(?:=|%3D)([^#]*)(.*)$/i;
 const CONSOLE_TOKEN = /^\d+\.[\w-]{43}$/;
 /** The last characters of a token tell it from others, and are too few to be of use to anybody. */
 const MARK_LENGTH = 16;
@@ -21,9 +21,9 @@ const MARKS_MAX = 100;
 
 /** Puts `fragment` in place of a link's token, and returns that, however damaged. Undefined if the address has none. */
 export function takeToken(fragment: string): string | undefined {
-  const token = LINK.exec(location.hash)?.[1];
+  const [, token, view] = LINK.exec(location.hash) ?? [];
   if (token !== undefined) {
-    history.replaceState(null, "", fragment || "#");
+    history.replaceState(null, "", view || fragment || "#");
   }
   return token;
 }
