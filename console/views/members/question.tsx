@@ -21,12 +21,17 @@ export function Question({ title, children, answers, refusal, onClose }: Props):
     dialog.current?.showModal();
     harmless.current?.focus();
   }, []);
-  const choose = ({ act }: Answer): void => {
+  // The browser's event "close" comes too late: by then the same question may have been asked again.
+  const close = (): void => {
     dialog.current?.close();
+    onClose();
+  };
+  const choose = ({ act }: Answer): void => {
+    close();
     act();
   };
   return (
-    <dialog ref={dialog} aria-labelledby="question" onClose={onClose}>
+    <dialog ref={dialog} aria-labelledby="question" onCancel={close}>
       <h2 id="question">{title}</h2>
       {children}
       <div class="row">
@@ -35,7 +40,7 @@ export function Question({ title, children, answers, refusal, onClose }: Props):
             {answer.label}
           </button>
         ))}
-        <button type="button" ref={harmless} onClick={onceOnly(() => dialog.current?.close())}>
+        <button type="button" ref={harmless} onClick={onceOnly(close)}>
           {refusal}
         </button>
       </div>
