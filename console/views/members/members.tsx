@@ -35,8 +35,8 @@ export function MembersView(): JSX.Element {
       <ReadOnly />
       <NeedsRoot what="Changing the members" />
       {cluster === undefined || view === undefined ? <NoStatus cluster={cluster} /> : <Roster {...{ cluster, view, changes }} />}
-      <p ref={outcome} role="status" tabIndex={-1} class={changes.outcome.isProblem ? "outcome note hot" : "outcome"}>
-        {changes.outcome.text}
+      <p ref={outcome} role="status" tabIndex={-1} class={changes.hasFailed ? "outcome note hot" : "outcome"}>
+        {changes.outcome}
       </p>
       {view !== undefined && !identity.isLimited && <Addition view={withAllRestrictions(view, answers)} />}
     </div>
@@ -61,19 +61,22 @@ function Roster({ cluster, view, changes }: RosterProps): JSX.Element {
   /** The open question: who takes over, or whether the member with this id leaves. */
   const [question, setQuestion] = useState<"handover" | bigint>();
   const leaver = membersOf(view).find(({ replicaId }) => replicaId === question);
+  const successors = membersOf(view).filter(
+    ({ kind, live, disk, paxosAddress }) => kind === "voter" && live && disk === "" && paxosAddress !== view.coordinator,
+  );
   const onClose = (): void => setQuestion(undefined);
   return (
     <>
       <Servers {...{ cluster, view, changes, onLeave: setQuestion }} />
       <div class="row below">
         <p class="small soft">{configurationLine(view)}</p>
-        {changes.isOffered && (
+        {changes.isOffered && successors.length > 0 && (
           <button type="button" class="push" disabled={changes.isBusy} onClick={() => setQuestion("handover")}>
             Hand over…
           </button>
         )}
       </div>
-      {question === "handover" && <Handover view={view} onChoose={changes.handOver} onClose={onClose} />}
+      {question === "handover" && <Handover successors={successors} onChoose={changes.handOver} onClose={onClose} />}
       {leaver !== undefined && <Removal view={view} member={leaver} onRemove={changes.remove} onClose={onClose} />}
     </>
   );

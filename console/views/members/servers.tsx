@@ -1,8 +1,9 @@
 /** The members as a table, with what can be done to each. */
 import type { JSX } from "preact";
 import type { Member, StatusResponse } from "../../../src/api/gen/admin_pb.ts";
+import { LAG_USUAL_MAX } from "../../../src/api/operator/diagnosis.ts";
 import type { ServerRow } from "../../../src/api/operator/gather.ts";
-import { memberNote, membersOf, tieBreakOf } from "../../../src/api/operator/members.ts";
+import { memberNote, membersOf } from "../../../src/api/operator/members.ts";
 import type { Cluster } from "../../members/members.ts";
 import { sizeText, spanText } from "../../parts/format.ts";
 import { coordinatorOf, type Part, partOf, ServerGlyph } from "../../parts/server-glyph.tsx";
@@ -46,7 +47,7 @@ export function Servers(props: Props): JSX.Element {
 }
 
 function Server({ member, ...props }: Props & { readonly member: Member }): JSX.Element {
-  const { cluster, view, changes, onLeave } = props;
+  const { cluster, changes, onLeave } = props;
   const { replicaId, paxosAddress, clientAddress } = member;
   const row = cluster.rows.find((one) => BigInt(one.replicaId) === replicaId);
   const { part, note } = stateOf(member, row, props);
@@ -65,7 +66,6 @@ function Server({ member, ...props }: Props & { readonly member: Member }): JSX.
       <td class="wide mono">{paxosAddress}</td>
       <td class="role">
         <span class={part === "no answer" || part === "cut off" ? "fire strong" : ""}>{part}</span>
-        {replicaId === tieBreakOf(view) && ", breaks ties"}
         {note !== "" && <small class="soft">{note}</small>}
       </td>
       <td class="wide">{status?.version || member.version || "–"}</td>
@@ -82,10 +82,10 @@ function Server({ member, ...props }: Props & { readonly member: Member }): JSX.
 }
 
 function Buttons({ member, changes, onLeave }: Pick<Props, "changes" | "onLeave"> & { readonly member: Member }): JSX.Element {
-  const { replicaId, kind, live } = member;
+  const { replicaId, kind, live, disk } = member;
   return (
     <div class="row changes">
-      {kind === "observer" && live && (
+      {kind === "observer" && live && disk === "" && !isBehind(member) && (
         <button type="button" disabled={changes.isBusy} aria-label={`Promote server ${replicaId}`} onClick={() => changes.promote(member)}>
           Promote
         </button>
@@ -97,16 +97,23 @@ function Buttons({ member, changes, onLeave }: Pick<Props, "changes" | "onLeave"
   );
 }
 
+function isBehind({ lag }: Member): boolean {
+  return lag === undefined || lag > LAG_USUAL_MAX;
+}
+
 /** The part of a member, and a note on it. Of one that the page cannot ask, they tell what `view` knows. */
 function stateOf(member: Member, row: ServerRow | undefined, { cluster, view }: Props): { readonly part: Part; readonly note: string } {
-  const note = memberNote(view, member);
   if (row?.refusal === "not asked" && member.live) {
     const part = member.paxosAddress === view.coordinator ? "coordinates" : member.kind === "voter" ? "votes" : "no vote";
-    return { part, note: note || "the others hear it; this page cannot ask it" };
+    return { part, note: memberNote(view, member) || "the others hear it; this page cannot ask it" };
   }
   const part = row === undefined ? "no answer" : partOf(row, coordinatorOf(cluster.rows));
-  if (part === "starting") {
-    return { part, note: "" };
+  if (row !== undefined && cluster.slow.includes(row.endpoint)) {
+    return { part, note: "answers slowly: this is its last known state" };
   }
-  return { part, note: row !== undefined && cluster.slow.includes(row.endpoint) ? "answers slowly: this is its last known state" : note };
+  // `view` takes a server that it does not hear for silent, although this page hears it.
+  if (part === "starting" || (row?.status !== undefined && !member.live)) {
+    return { part, note: member.absence };
+  }
+  return { part, note: part === "no vote" && view.role === "coordinator" && isBehind(member) ? "catches up" : memberNote(view, member) };
 }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
 import { type StatusResponse, StatusResponseSchema } from "../gen/admin_pb.ts";
-import { removalLines } from "./removal.ts";
+import { removalLines, removalObstacle } from "./removal.ts";
 import { answer, type Init, paxos } from "./testing/answers.ts";
 
 const viewOf = (changes: Init = {}): StatusResponse => create(StatusResponseSchema, answer(2, changes));
@@ -22,6 +22,13 @@ test("the coordinator hands over, an observer costs nothing, the only voter stay
   assert.match(removalLines(viewOf(), { ...voter(4), kind: "observer" })[0] ?? "", /^It has no vote/);
   const alone = viewOf({ voters: [{ replicaId: 2n, paxosAddress: paxos(2), live: true }] });
   assert.deepEqual(removalLines(alone, voter(2)), ["It is the only voter, and a cluster needs one. Add a server first."]);
+});
+
+test("a removal that would leave no quorum is ruled out, unless the coordinator could break the tie", () => {
+  const voters = [1, 2, 3].map((id) => ({ replicaId: BigInt(id), paxosAddress: paxos(id), live: id !== 3 }));
+  assert.match(removalObstacle(viewOf({ quorum: "majority", voters }), voter(1)) ?? "", /too few voters would answer/);
+  assert.equal(removalObstacle(viewOf({ quorum: "majority", voters }), voter(3)), undefined);
+  assert.equal(removalObstacle(viewOf({ quorum: "shrinking", minVoters: 1, voters }), voter(1)), undefined);
 });
 
 test("doing nothing is advised only where the vote comes back by itself", () => {

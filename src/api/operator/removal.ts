@@ -4,18 +4,33 @@ import { canShrink } from "../../base/shrinking.ts";
 import type { Member, StatusResponse } from "../gen/admin_pb.ts";
 import { isQuorumIn, promotesByItself, spareOf } from "./members.ts";
 
-/** Sentences, the most important first. `view`: what the coordinator said. */
-export function removalLines(
-  view: StatusResponse,
-  { replicaId, paxosAddress, kind }: Pick<Member, "replicaId" | "paxosAddress" | "kind">,
-): readonly string[] {
+type Leaver = Pick<Member, "replicaId" | "paxosAddress" | "kind">;
+
+/** Why the coordinator would refuse the removal, and what to do first; undefined if nothing speaks against it. */
+export function removalObstacle(view: StatusResponse, { replicaId }: Leaver): string | undefined {
   const others = view.voters.filter((voter) => voter.replicaId !== replicaId);
   if (others.length === 0) {
-    return ["It is the only voter, and a cluster needs one. Add a server first."];
+    return "It is the only voter, and a cluster needs one. Add a server first.";
   }
   if (!isQuorumIn(view, ({ live }) => live)) {
-    return ["Too few voters answer for a quorum, and a removal needs one. Bring the missing servers back first."];
+    return "Too few voters answer for a quorum, and a removal needs one. Bring the missing servers back first.";
   }
+  // After a change the coordinator breaks ties, and it answers.
+  const answering = others.filter(({ live }) => live).length;
+  const isEnough = answering * 2 > others.length || (answering * 2 === others.length && canShrink(view, others.length));
+  return isEnough
+    ? undefined
+    : "Without it, too few voters would answer for a quorum. Bring the missing servers back, or remove them first.";
+}
+
+/** Sentences, the most important first. `view`: what the coordinator said. */
+export function removalLines(view: StatusResponse, leaver: Leaver): readonly string[] {
+  const obstacle = removalObstacle(view, leaver);
+  if (obstacle !== undefined) {
+    return [obstacle];
+  }
+  const { replicaId, paxosAddress, kind } = leaver;
+  const others = view.voters.filter((voter) => voter.replicaId !== replicaId);
   const votes = kind === "voter";
   const losesVote = view.removeAfterMs > 0n && canShrink(view, view.voters.length);
   const meanwhile = losesVote ? "it loses its vote by itself, and gets it back" : "it keeps its vote, and catches up";

@@ -44,10 +44,9 @@ test("the page follows the members", { skip: LACKS_BROWSER }, async (t) => {
     });
 
     await t.test("after its own server is removed, the page names an address that works, and the token goes along", async () => {
-      const name = `server ${(await cluster.statusOf(0)).replicaId}`;
+      const replica = Number((await cluster.statusOf(0)).replicaId);
       home.mayEnd(true);
-      await page.getByRole("button", { name: `Remove… ${name}` }).click();
-      await page.getByRole("button", { name: `Remove ${name}`, exact: true }).click();
+      await cluster.adminOf(joiner.index).changeMembers({ kind: "remove", replica });
       await home.ended();
       await rowOf(page, home).waitFor({ state: "detached" });
       await page.getByRole("status").filter({ hasText: "This page came from" }).getByRole("link").click();
