@@ -66,6 +66,11 @@ export function leaseText(lease: bigint): string {
   return BigInt.asUintN(64, lease).toString(16);
 }
 
+/** How long a lease lives on if its client is silent from now on. */
+export function timeLeftText({ secondsLeft, ttlSeconds }: LeaseEntry): string {
+  return secondsLeft === undefined ? `unknown, of ${ttlSeconds} s` : `${secondsLeft} s of ${ttlSeconds} s`;
+}
+
 /** Election candidates give their names. A lock's client is known by its user and address, or at least by its lease. */
 export function claimText({ lease, value }: Pick<LockClaim, "lease" | "value">, addresses: ClientsNow["addresses"]): string {
   return value.length === 0 ? (addresses.get(lease) ?? `lease ${leaseText(lease)}`) : bytesText(value);

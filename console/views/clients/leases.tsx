@@ -3,8 +3,7 @@ import type { JSX } from "preact";
 import type { LeaseEntry } from "../../../src/api/gen/clients_pb.ts";
 import { countText } from "../../parts/format.ts";
 import type { Found } from "./find-leases.ts";
-import { bytesText, type ClientsNow, leaseText } from "./joined.ts";
-import { TimeLeft } from "./time-left.tsx";
+import { bytesText, type ClientsNow, leaseText, timeLeftText } from "./joined.ts";
 
 const SHOWN_MAX = 100;
 const KEYS_SHOWN = 3;
@@ -31,9 +30,7 @@ export function Leases({ now: { leases, leaseCount }, found }: Props): JSX.Eleme
             {shown.map((lease) => (
               <tr key={String(lease.id)}>
                 <td class="mono">{leaseText(lease.id)}</td>
-                <td>
-                  <TimeLeft lease={lease} />
-                </td>
+                <td>{timeLeftText(lease)}</td>
                 <td class="mono">{keysText(lease)}</td>
               </tr>
             ))}

@@ -1,8 +1,7 @@
 /** Locks and elections: who holds them, and who waits. */
 import type { JSX } from "preact";
 import type { Found } from "./find-leases.ts";
-import { bytesText, type ClientsNow, claimText, waitingText } from "./joined.ts";
-import { TimeLeft } from "./time-left.tsx";
+import { bytesText, type ClientsNow, claimText, timeLeftText, waitingText } from "./joined.ts";
 
 const MORE = "There may be more: search for them. A lock for which thousands wait is never listed.";
 const MORE_FOUND = "There may be more: these are from the leases below. A lock for which thousands wait is never listed.";
@@ -33,9 +32,7 @@ export function Locks({ now: { locks, moreLocks, addresses }, found }: Props): J
                 <tr key={index}>
                   <td class="mono">{name}</td>
                   <td>{holder === undefined ? "nobody" : claimText(holder, addresses)}</td>
-                  <td>
-                    <TimeLeft lease={lock.lease} />
-                  </td>
+                  <td>{lock.lease === undefined ? "–" : timeLeftText(lock.lease)}</td>
                   <td>{waitingText(lock, addresses)}</td>
                 </tr>
               );
