@@ -92,7 +92,7 @@ function partOf(diagnosis: Diagnosis, rows: readonly ServerRow[]): Part {
         return explainHalfRestored(diagnosis.cause.restored, diagnosis.shortage);
       }
       const hasOtherCause = Boolean(diagnosis.shortage?.start.length) || ["disks", "emptied", "stuck"].includes(diagnosis.cause.kind);
-      return (hasOtherCause ? undefined : explainStart(rows, WAITS)) ?? { clients: WAITS, ...explainBlocked(diagnosis) };
+      return (hasOtherCause ? undefined : explainStart(rows, WAITS)) ?? { clients: WAITS, ...explainBlocked(diagnosis, rows) };
     }
     case "working": {
       const { view, trouble, spare } = diagnosis;
@@ -156,7 +156,7 @@ function startAdvice({ start, isOneEnough }: Shortage): string {
 }
 
 /** Explains a missing coordinator: by the missing voters, or else by a server's own message. */
-function explainBlocked({ view, cause, shortage }: Diagnosis & { readonly kind: "blocked" }): Part {
+function explainBlocked({ view, cause, shortage }: Diagnosis & { readonly kind: "blocked" }, rows: readonly ServerRow[]): Part {
   if (shortage === undefined) {
     const clients = "Requests wait until they have one, mostly less than a second.";
     return cause.kind === "election"
@@ -164,6 +164,9 @@ function explainBlocked({ view, cause, shortage }: Diagnosis & { readonly kind: 
       : { headline: "Writes and reads wait.", remedy: obstacleAt(view) };
   }
   const { voters } = view;
+  if (cause.kind === "no coordinator" && voters.every(({ replicaId }) => rows.some(({ status }) => status?.replicaId === replicaId))) {
+    return { headline: "Writes and reads wait. All voters run, but too few hear each other.", remedy: view.blocked };
+  }
   const count = `${voters.filter(({ live }) => live).length} of ${voters.length} voters answer`;
   const majority = voters.length === 1 ? "1 is" : `${(voters.length + 1) / 2} are`;
   const needed = voters.length % 2 === 1 ? `${majority} needed` : "too few for a quorum";
