@@ -26,7 +26,7 @@ export function NewHome(): JSX.Element | null {
   };
   return (
     <p class="new-home small" role="status">
-      This page came from {location.host}, which does not answer now. Open it at{" "}
+      This page came from {location.host}, which does not answer now. If that server is removed, the others soon refuse the page. Open it at{" "}
       <a href={`${origin}/${location.hash}`} onClick={onClick}>
         {origin}
       </a>

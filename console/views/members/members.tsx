@@ -7,7 +7,7 @@ import { useRef, useState } from "preact/hooks";
 import type { StatusResponse } from "../../../src/api/gen/admin_pb.ts";
 import { newest } from "../../../src/api/operator/diagnosis.ts";
 import { withAllRestrictions } from "../../../src/api/operator/join-command.ts";
-import { configurationLine, membersOf } from "../../../src/api/operator/members.ts";
+import { configurationLine, isQuorumIn, membersOf } from "../../../src/api/operator/members.ts";
 import { explain } from "../../../src/api/operator/verdict.ts";
 import { useCluster, useMembers } from "../../members/context.ts";
 import type { Cluster } from "../../members/members.ts";
@@ -38,7 +38,9 @@ export function MembersView(): JSX.Element {
       <p ref={outcome} role="status" tabIndex={-1} class={changes.hasFailed ? "outcome note hot" : "outcome"}>
         {changes.outcome}
       </p>
-      {view !== undefined && !identity.isLimited && <Addition view={withAllRestrictions(view, answers)} />}
+      {view !== undefined && isQuorumIn(view, ({ live }) => live) && !identity.isLimited && (
+        <Addition view={withAllRestrictions(view, answers)} />
+      )}
     </div>
   );
 }

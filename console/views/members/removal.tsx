@@ -15,9 +15,9 @@ type Props = {
 
 export function Removal({ view, member, onRemove, onClose }: Props): JSX.Element {
   const members = useMembers();
-  const running = useCluster()?.rows.filter(({ status }) => status !== undefined) ?? [];
-  const home = running.find(({ endpoint }) => members.originOf(endpoint) === location.origin);
-  const newHome = home?.status?.replicaId === member.replicaId ? running.find((row) => row !== home) : undefined;
+  const rows = useCluster()?.rows ?? [];
+  const home = rows.find(({ endpoint }) => members.originOf(endpoint) === location.origin);
+  const newHome = home?.replicaId === Number(member.replicaId) ? rows.find((row) => row !== home && row.status !== undefined) : undefined;
   const act = async (): Promise<void> => {
     if ((await onRemove(member)) && newHome !== undefined) {
       moveTo(members.originOf(newHome.endpoint), members.identity);

@@ -115,5 +115,6 @@ function stateOf(member: Member, row: ServerRow | undefined, { cluster, view }: 
   if (part === "starting" || (row?.status !== undefined && !member.live)) {
     return { part, note: member.absence };
   }
-  return { part, note: part === "no vote" && view.role === "coordinator" && isBehind(member) ? "catches up" : memberNote(view, member) };
+  const catchesUp = part === "no vote" && view.role === "coordinator" && member.disk === "" && isBehind(member);
+  return { part, note: catchesUp ? "catches up" : memberNote(view, member) };
 }

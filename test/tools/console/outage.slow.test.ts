@@ -99,12 +99,12 @@ test("a cluster without a quorum", { skip: LACKS_BROWSER }, async (t) => {
 
       await t.test("servers that are all cut off neither vote nor are silent, and no change is offered", async () => {
         await Promise.all([1, 2, 3, 4].map((server) => fault("cut-off", server)));
-        await verdictAfter(page, /^Writes and reads wait\./);
+        doesNotMatch(await verdictAfter(page, /^Writes and reads wait\. All voters run, but too few hear each other\.$/), /disks/);
         await page.locator(".servers").getByText("no quorum").nth(4).waitFor();
         await goTo(page, "Members");
         await page.locator(".role").getByText("no quorum").nth(4).waitFor();
         doesNotMatch(await page.getByRole("table").innerText(), /votes|does not answer/);
-        deepEqual(await page.getByRole("button", { name: /Hand over|Remove|Promote/ }).allInnerTexts(), []);
+        deepEqual(await page.getByRole("button", { name: /Hand over|Remove|Promote|Copy/ }).allInnerTexts(), []);
       });
     });
   } finally {
