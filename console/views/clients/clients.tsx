@@ -1,11 +1,11 @@
 /** The load, locks, watches and leases of all servers' clients. Servers are polled only while the view is visible. */
 import type { JSX } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { useMembers } from "../../members/context.ts";
 import { spanText } from "../../parts/format.ts";
 import { Old } from "../../parts/old.tsx";
 import { NeedsRoot } from "../../parts/read-only.tsx";
-import { useShortcuts } from "../../shell/shortcuts.ts";
+import { SearchBox } from "../../parts/search-box.tsx";
 import { Callers } from "./callers.tsx";
 import type { Found } from "./find-leases.ts";
 import { Leases } from "./leases.tsx";
@@ -30,24 +30,15 @@ export function ClientsView(): JSX.Element {
 }
 
 function Searchable(): JSX.Element {
-  const box = useRef<HTMLInputElement>(null);
   const [typed, setTyped] = useState("");
   const [text, setText] = useState("");
   useEffect(() => {
     const timer = setTimeout(() => setText(typed), PAUSE_MS);
     return () => clearTimeout(timer);
   }, [typed]);
-  useShortcuts([{ keys: ["/"], label: "Search clients", act: () => box.current?.focus() }]);
   return (
     <>
-      <input
-        ref={box}
-        type="search"
-        placeholder="Key, lease id or client"
-        aria-label="Search by key, lease id or client"
-        value={typed}
-        onInput={({ currentTarget }) => setTyped(currentTarget.value)}
-      />
+      <SearchBox label="Search clients" hint="Key, lease id or client" text={typed} onInput={setTyped} />
       <Callers text={text} />
       <Lists key={text} text={text} />
     </>

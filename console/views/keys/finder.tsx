@@ -1,12 +1,12 @@
 /** The left half: a search over all keys, and the tree of them while nothing is searched. */
 import type { ComponentChildren, JSX } from "preact";
-import { useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { useCluster, useMembers } from "../../members/context.ts";
 import { useRights } from "../../members/rights.ts";
 import { counted, sizeText, whenText } from "../../parts/format.ts";
 import type { KeyName } from "../../parts/key-name.ts";
 import { Old } from "../../parts/old.tsx";
-import { useShortcuts } from "../../shell/shortcuts.ts";
+import { SearchBox } from "../../parts/search-box.tsx";
 import type { Reading } from "./reading.ts";
 import { RowTable } from "./row-table.tsx";
 import type { Row, Viewport } from "./tree.ts";
@@ -27,7 +27,6 @@ type Props = {
 };
 
 export function Finder({ selected, onSelect, onCreate, children }: Props): JSX.Element {
-  const box = useRef<HTMLInputElement>(null);
   const [text, setText] = useState("");
   const [withDeleted, setWithDeleted] = useState(false);
   const [viewport, setViewport] = useState<Viewport>({ from: 0, end: 0 });
@@ -35,7 +34,6 @@ export function Finder({ selected, onSelect, onCreate, children }: Props): JSX.E
   const tree = useTree({ viewport, withDeleted, wanted: selected, isHidden: !isTree || viewport.end === 0 });
   const search = useSearch(text, withDeleted);
   const { value: reading, error } = isTree ? tree : search;
-  useShortcuts([{ keys: ["/"], label: "Search keys", act: () => box.current?.focus() }]);
   const onOpen = (row: Row): void => {
     if (row.kind === "entry") {
       (row.entry.folder === undefined ? onSelect : tree.toggle)(row.entry.name);
@@ -46,14 +44,7 @@ export function Finder({ selected, onSelect, onCreate, children }: Props): JSX.E
   return (
     <section class="finder" aria-label="Keys">
       <div class="find">
-        <input
-          ref={box}
-          type="search"
-          placeholder="Any part of a key"
-          aria-label="Search keys"
-          value={text}
-          onInput={({ currentTarget }) => setText(currentTarget.value)}
-        />
+        <SearchBox label="Search keys" hint="Any part of a key" text={text} onInput={setText} />
         {useRights().mayWriteSome && (
           <button type="button" onClick={onCreate}>
             New key

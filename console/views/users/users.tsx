@@ -1,13 +1,13 @@
 /** Who may do what: users with their roles, and roles with their rights. It changes nothing. */
-import type { JSX } from "preact";
-import { useMemo, useRef, useState } from "preact/hooks";
+import type { ComponentChildren, JSX } from "preact";
+import { useMemo, useState } from "preact/hooks";
 import { useMembers } from "../../members/context.ts";
 import { usePoll } from "../../members/poll.ts";
 import { countText } from "../../parts/format.ts";
 import { shownText } from "../../parts/key-name.ts";
 import { Old } from "../../parts/old.tsx";
-import { useShortcuts } from "../../shell/shortcuts.ts";
-import { DirectoryReader, type Role, type User } from "./directory.ts";
+import { SearchBox } from "../../parts/search-box.tsx";
+import { DirectoryReader, type Right } from "./directory.ts";
 import "./users.css";
 
 const EVERY_MS = 1000;
@@ -24,7 +24,7 @@ export function UsersView(): JSX.Element {
   return (
     <div class="wrap users">
       <h1>Users and roles</h1>
-      {isRoot && <Search text={typed} onInput={setTyped} />}
+      {isRoot && <SearchBox label="Search users and roles" hint="Any part of a name" text={typed} onInput={setTyped} />}
       {now?.isEnabled === false && (
         <p class="note">
           Authentication is disabled: every client that the servers admit may read and change every key. <code>synod auth enable</code>{" "}
@@ -41,8 +41,18 @@ export function UsersView(): JSX.Element {
       {now === undefined && error === undefined && <p class="soft">Reading.</p>}
       {now !== undefined && (isRoot || isLimited) && (
         <>
-          <Users users={now.users} none={none} more={now.moreUsers} />
-          <Roles roles={now.roles} none={none} more={now.moreRoles} />
+          <Table
+            columns={["User", "Roles"]}
+            rows={now.users.map(({ name, roles }) => ({ name, items: roles.map(shownText) }))}
+            none={none}
+            more={now.moreUsers}
+          />
+          <Table
+            columns={["Role", "Allows"]}
+            rows={now.roles.map(({ name, rights }) => ({ name, items: rights.map(inWords) }))}
+            none={none}
+            more={now.moreRoles}
+          />
           <p class="small soft">
             <code>synod user</code> and <code>synod role</code> change them.
           </p>
@@ -52,78 +62,34 @@ export function UsersView(): JSX.Element {
   );
 }
 
-function Search({ text, onInput }: { readonly text: string; readonly onInput: (text: string) => void }): JSX.Element {
-  const box = useRef<HTMLInputElement>(null);
-  useShortcuts([{ keys: ["/"], label: "Search users and roles", act: () => box.current?.focus() }]);
+function inWords({ access, words, keys: [from, end] }: Right): JSX.Element {
   return (
-    <input
-      ref={box}
-      type="search"
-      placeholder="Any part of a name"
-      aria-label="Search users and roles"
-      value={text}
-      onInput={({ currentTarget }) => onInput(currentTarget.value)}
-    />
+    <>
+      {access}: <span class="soft">{words}</span> {from !== undefined && <code>{from}</code>}
+      {end !== undefined && (
+        <>
+          <span class="soft"> to before</span> <code>{end}</code>
+        </>
+      )}
+    </>
   );
 }
 
-/** `none`: stands in place of an empty table. `more`: how many rows are left out. */
-type Remarks = { readonly none: string; readonly more: number };
+type TableProps = {
+  readonly columns: readonly [string, string];
+  readonly rows: ReadonlyArray<{ readonly name: string; readonly items: readonly ComponentChildren[] }>;
+  /** Stands in place of an empty table. */
+  readonly none: string;
+  /** How many rows are left out. */
+  readonly more: number;
+};
 
-function Users({ users, ...remarks }: Remarks & { readonly users: readonly User[] }): JSX.Element {
-  return (
-    <Table title="Users" columns={["User", "Roles"]} {...remarks}>
-      {users.map(({ name, roles }) => (
-        <tr key={name}>
-          <td class="strong">{shownText(name)}</td>
-          <td>
-            <ul>
-              {roles.length === 0 && <li class="soft">none</li>}
-              {roles.map((role) => (
-                <li key={role}>{shownText(role)}</li>
-              ))}
-            </ul>
-          </td>
-        </tr>
-      ))}
-    </Table>
-  );
-}
-
-function Roles({ roles, ...remarks }: Remarks & { readonly roles: readonly Role[] }): JSX.Element {
-  return (
-    <Table title="Roles" columns={["Role", "Allows"]} {...remarks}>
-      {roles.map(({ name, rights }) => (
-        <tr key={name}>
-          <td class="strong">{shownText(name)}</td>
-          <td>
-            <ul>
-              {rights.length === 0 && <li class="soft">nothing</li>}
-              {rights.map(({ access, words, keys: [from, end] }) => (
-                <li key={`${words} ${from} ${end}`}>
-                  {access}: <span class="soft">{words}</span> {from !== undefined && <code>{from}</code>}
-                  {end !== undefined && (
-                    <>
-                      <span class="soft"> to before</span> <code>{end}</code>
-                    </>
-                  )}
-                </li>
-              ))}
-            </ul>
-          </td>
-        </tr>
-      ))}
-    </Table>
-  );
-}
-
-type TableProps = Remarks & { readonly title: string; readonly columns: readonly string[]; readonly children: JSX.Element[] };
-
-function Table({ title, columns, none, more, children }: TableProps): JSX.Element {
+function Table({ columns, rows, none, more }: TableProps): JSX.Element {
+  const title = `${columns[0]}s`;
   return (
     <section aria-label={title}>
       <h2>{title}</h2>
-      {children.length === 0 ? (
+      {rows.length === 0 ? (
         <p class="soft">{none}</p>
       ) : (
         <table>
@@ -134,7 +100,21 @@ function Table({ title, columns, none, more, children }: TableProps): JSX.Elemen
               ))}
             </tr>
           </thead>
-          <tbody>{children}</tbody>
+          <tbody>
+            {rows.map(({ name, items }) => (
+              <tr key={name}>
+                <td class="strong">{shownText(name)}</td>
+                <td>
+                  <ul>
+                    {items.length === 0 && <li class="soft">none</li>}
+                    {items.map((item, index) => (
+                      <li key={index}>{item}</li>
+                    ))}
+                  </ul>
+                </td>
+              </tr>
+            ))}
+          </tbody>
         </table>
       )}
       {more > 0 && (
