@@ -47,6 +47,5 @@ export function whenText(atMs: number, nowMs: number): string {
 
 /** The time of day, by this browser's clock and place: `07:42:30`. */
 export function timeOfDay(ms: number): string {
-  const date = new Date(ms);
-  return [date.getHours(), date.getMinutes(), date.getSeconds()].map((part) => String(part).padStart(2, "0")).join(":");
+  return new Date(ms).toLocaleTimeString("en-GB");
 }

@@ -11,23 +11,12 @@ export type KeyName = Brand<string, "KeyName">;
 /** The beginning of every key. */
 export const ROOT = "" as KeyName;
 
-/** Every browser allows this many arguments in a call. */
-const CHUNK_BYTES = 8192;
-
 export function nameOf(bytes: Uint8Array): KeyName {
-  let name = "";
-  for (let from = 0; from < bytes.length; from += CHUNK_BYTES) {
-    name += String.fromCharCode(...bytes.subarray(from, from + CHUNK_BYTES));
-  }
-  return name as KeyName;
+  return Array.from(bytes, (byte) => String.fromCharCode(byte)).join("") as KeyName;
 }
 
 export function bytesOf(name: KeyName): Uint8Array<ArrayBuffer> {
   return Uint8Array.from(name, (character) => character.charCodeAt(0));
-}
-
-export function joined(prefix: KeyName, rest: KeyName): KeyName {
-  return `${prefix}${rest}` as KeyName;
 }
 
 /** The folders that a key is in, from the outermost on: `a/` and `a/b/` for `a/b/c`. */

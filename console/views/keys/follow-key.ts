@@ -47,60 +47,29 @@ export async function followKey(members: Pick<Members, "read" | "stream">, name:
   }
 }
 
-/** Watches until the stream ends. */
+/** Watches until the stream ends, or the tab is hidden. */
 async function watchFrom(members: Pick<Members, "stream">, key: Uint8Array, from: bigint, { signal, change }: Follower): Promise<void> {
   const request = { requestUnion: { case: "createRequest", value: { key, startRevision: from + 1n } } } as const;
-  const shown = signalWhileShown(signal);
-  const teller = new Teller((events) => change((log) => log && withEvents(log, events, Date.now())));
+  const ended = new AbortController();
+  document.addEventListener("visibilitychange", () => ended.abort(), { signal: ended.signal });
+  const untold: Event[] = [];
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const tell = (): void => {
+    const events = untold.splice(0);
+    timer = events.length === 0 ? undefined : setTimeout(tell, TELL_EVERY_MS);
+    change((log) => log && withEvents(log, events, Date.now()));
+  };
   try {
-    for await (const { events, canceled } of members.stream(Watch.method.watch, request, shown.signal)) {
+    for await (const { events, canceled } of members.stream(Watch.method.watch, request, AbortSignal.any([signal, ended.signal]))) {
       if (canceled) {
         return;
       }
-      teller.add(events);
+      untold.push(...events);
+      if (timer === undefined) {
+        tell();
+      }
     }
   } finally {
-    shown.end();
-    teller.flush();
+    ended.abort();
   }
-}
-
-/** Hands events over in groups, TELL_EVERY_MS apart. */
-class Teller {
-  private readonly tell: (events: readonly Event[]) => void;
-  private events: Event[] = [];
-  private timer: ReturnType<typeof setTimeout> | undefined;
-
-  constructor(tell: (events: readonly Event[]) => void) {
-    this.tell = tell;
-  }
-
-  add(events: readonly Event[]): void {
-    this.events.push(...events);
-    if (this.timer === undefined) {
-      this.flush();
-      this.timer = setTimeout(() => {
-        this.timer = undefined;
-        this.flush();
-      }, TELL_EVERY_MS);
-    }
-  }
-
-  flush(): void {
-    if (this.events.length > 0) {
-      this.tell(this.events.splice(0));
-    }
-  }
-}
-
-/** A signal that also comes when the tab is hidden. */
-function signalWhileShown(signal: AbortSignal): { readonly signal: AbortSignal; readonly end: () => void } {
-  const hidden = new AbortController();
-  const look = (): void => {
-    if (document.hidden) {
-      hidden.abort();
-    }
-  };
-  document.addEventListener("visibilitychange", look);
-  return { signal: AbortSignal.any([signal, hidden.signal]), end: () => document.removeEventListener("visibilitychange", look) };
 }

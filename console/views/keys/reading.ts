@@ -8,8 +8,6 @@ import { entryOf, type Listing, type Stretch } from "./tree.ts";
 
 /** What is known about a reading, besides its entries. */
 export type Reading = {
-  /** Keys that the server looked at. */
-  readonly searched: number;
   /** An estimate of the server's time for it. */
   readonly workMs: number;
   /** No quorum has confirmed it. */
@@ -34,7 +32,7 @@ export function paceOf(reading: Reading | undefined): number {
 
 /** Adds up the answers of one reading. */
 export class Reader {
-  reading: Reading = { searched: 0, workMs: 0, mayBeOld: false, atMs: Date.now() };
+  reading: Reading = { workMs: 0, mayBeOld: false, atMs: Date.now() };
 
   /** Asks until the stretch is full or the keys end: a server bounds the work of each answer, which may so have no entry at all. */
   async read({ prefix, from, limit }: Stretch, ask: (from: KeyName, limit: number) => Promise<Answer>): Promise<Listing> {
@@ -50,9 +48,8 @@ export class Reader {
   }
 
   private count(answer: Answer): void {
-    const { searched, workMs, mayBeOld, atMs } = this.reading;
-    const keys = Number(answer.searched);
-    const answerMs = CALL_MS + answer.entries.length * ENTRY_MS + keys * KEY_MS;
-    this.reading = { searched: searched + keys, workMs: workMs + answerMs, mayBeOld: mayBeOld || answer.mayBeOld, atMs };
+    const { workMs, mayBeOld, atMs } = this.reading;
+    const answerMs = CALL_MS + answer.entries.length * ENTRY_MS + Number(answer.searched) * KEY_MS;
+    this.reading = { workMs: workMs + answerMs, mayBeOld: mayBeOld || answer.mayBeOld, atMs };
   }
 }

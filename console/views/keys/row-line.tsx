@@ -1,5 +1,7 @@
 /** One row of the tree or of a search. */
 import type { JSX } from "preact";
+import { useMemo } from "preact/hooks";
+import { contains } from "../../parts/contains.ts";
 import { countText, sizeText } from "../../parts/format.ts";
 import { type KeyName, textOf } from "../../parts/key-name.ts";
 import { fragmentOf } from "../../shell/route.ts";
@@ -8,8 +10,6 @@ import type { Row } from "./tree.ts";
 const INDENT_PX = 16;
 /** Deeper rows are not indented further, so that their names stay in view. */
 const INDENTS_MAX = 8;
-/** A change is marked for this long. */
-const NEWS_MS = 4000;
 
 type Props = {
   readonly row: Row;
@@ -37,7 +37,7 @@ export function RowLine({ row, index, isActive, isSelected, seconds, marked, onC
       </tr>
     );
   }
-  const { name, folder, revision, sizeBytes, isDeleted, changedMs } = row.entry;
+  const { name, folder, revision, sizeBytes, isDeleted } = row.entry;
   const label = name.slice(row.prefix.length) as KeyName;
   return (
     <tr {...place} aria-selected={isSelected} aria-expanded={folder === undefined ? undefined : row.isOpen}>
@@ -59,39 +59,53 @@ export function RowLine({ row, index, isActive, isSelected, seconds, marked, onC
           )}
         </span>
       </td>
-      <td class={Date.now() - changedMs < NEWS_MS ? "number news" : "number"}>{countText(revision)}</td>
+      <td class="number">{countText(revision)}</td>
       <td class="number">{sizeText(sizeBytes)}</td>
     </tr>
   );
 }
 
-/** A long name gives way in its middle, since names differ at either end. keys.css shrinks its two halves. */
+const RIGHT_TO_LEFT = /[\p{Script=Arabic}\p{Script=Hebrew}]/u;
+/** What is never cut apart: an escape, or a letter with its accents. */
+const LETTER = /\\(?:x..|u.{4}|U.{8}|\\)|.\p{M}*/gu;
+
+/** Names differ at either end, so the parts before, in and behind the match each give way in their middle. keys.css shrinks them. */
 function Label({ text, marked }: { readonly text: string; readonly marked: string }): JSX.Element {
-  const half = middleOf(text);
-  const markFrom = marked === "" ? -1 : text.toLowerCase().indexOf(marked.toLowerCase());
-  const markEnd = markFrom < 0 ? -1 : markFrom + marked.length;
-  const part = (from: number, end: number): JSX.Element => {
-    const [first, last] = [markFrom, markEnd].map((at) => Math.min(end, Math.max(from, at)));
-    return (
-      <span>
-        {text.slice(from, first)}
-        {first !== last && <mark>{text.slice(first, last)}</mark>}
-        {text.slice(last, end)}
-      </span>
-    );
-  };
+  const [before, match, behind] = useMemo(() => splitAt(text.match(LETTER) ?? [], marked), [text, marked]);
+  const isCut = !RIGHT_TO_LEFT.test(text); // its parts would swap places
+  const part = isCut ? halvesOf : (letters: readonly string[]) => letters.join("");
   return (
-    <>
-      <span class="head">{part(0, half)}</span>
-      <span class="tail">{part(half, text.length)}</span>
-    </>
+    <span class={isCut ? "parts" : "head"}>
+      {part(before)}
+      {match.length > 0 && <mark>{part(match)}</mark>}
+      {part(behind)}
+    </span>
   );
 }
 
-const RIGHT_TO_LEFT = /[\p{Script=Arabic}\p{Script=Hebrew}]/u;
+function halvesOf(letters: readonly string[]): JSX.Element | null {
+  const half = Math.ceil(letters.length / 2);
+  return half === 0 ? null : (
+    <span class="label">
+      <span class="head">{letters.slice(0, half).join("")}</span>
+      <span class="tail">{letters.slice(half).join("")}</span>
+    </span>
+  );
+}
 
-/** Where a name may be cut: not between a letter and its accents, and not at all if its halves would swap places. */
-function middleOf(text: string): number {
-  const half = [...text].slice(0, text.length >> 1).join("").length;
-  return RIGHT_TO_LEFT.test(text) ? text.length : half + text.slice(half).search(/\P{M}|$/u);
+/** The letters before, in and behind the first match. A search tells only whether there is one, so its ends are found by bisection. */
+function splitAt(letters: readonly string[], marked: string): readonly [string[], string[], string[]] {
+  const has = (from: number, end: number): boolean => marked === "" || contains(letters.slice(from, end).join(""), marked);
+  const end = leastOf(letters.length, (length) => has(0, length));
+  const from = end - leastOf(end, (length) => has(end - length, end));
+  return [letters.slice(0, from), letters.slice(from, end), letters.slice(end)];
+}
+
+function leastOf(max: number, isEnough: (length: number) => boolean): number {
+  let [low, high] = [0, max];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    [low, high] = isEnough(middle) ? [low, middle] : [middle + 1, high];
+  }
+  return low;
 }

@@ -47,6 +47,6 @@ export class TreeLoader {
     const page = await this.reader.read(stretch, (from, limit) =>
       this.members.read(Keyspace.method.listPrefix, { prefix: bytesOf(prefix), from: bytesOf(from), limit, deleted }, { signal }),
     );
-    this.listings.set(prefix, merged(this.listings.get(prefix), page, Date.now()));
+    this.listings.set(prefix, merged(this.listings.get(prefix), page));
   }
 }

@@ -9,9 +9,9 @@ import { logOf, withEvents, withOlder } from "./key-log.ts";
 import { type Entry, type Listing, merged, rowsOf, stretchesOf } from "./tree.ts";
 
 /** `app/` is a folder, `app` a key. */
-function entry(name: string, revision = 1): Entry {
+function entry(name: string): Entry {
   const folder = name.endsWith("/") ? { keys: 2, atLeast: false } : undefined;
-  return { name: name as KeyName, folder, sizeBytes: 1, revision, lease: 0n, isDeleted: false, changedMs: 0 };
+  return { name: name as KeyName, folder, sizeBytes: 1, revision: 1, lease: 0n, isDeleted: false };
 }
 
 const listing = (names: readonly string[], next = ""): Listing => ({
@@ -23,27 +23,17 @@ const told = ({ entries, next }: Listing): string => `${entries.map(({ name }) =
 
 test("an answer replaces the stretch of keys that it speaks of, and nothing else", () => {
   const page = (from: string, names: readonly string[], next: string) => ({ ...listing(names, next), from: from as KeyName });
-  const first = merged(undefined, page("", ["a", "b/"], "c"), 7);
+  const first = merged(undefined, page("", ["a", "b/"], "c"));
   equal(told(first), "a b/ > c");
-  const second = merged(first, page("c", ["c", "d", "e/"], ""), 7);
+  const second = merged(first, page("c", ["c", "d", "e/"], ""));
   equal(told(second), "a b/ c d e/ > ");
-  equal(told(merged(second, page("b/", ["b/", "bb"], "d"), 7)), "a b/ bb d e/ > ", "c is gone, bb is new");
-  equal(told(merged(second, page("b/", ["b/"], "c"), 7)), "a b/ c d e/ > ");
-  equal(told(merged(second, page("c", ["c", "d"], "e/x"), 7)), "a b/ c d e/ > ", "the next key is the first one in a folder");
-  equal(told(merged(first, page("a", ["a"], "b/1"), 7)), "a b/ > c", "what was loaded behind stays");
-  equal(told(merged(second, page("d", [], ""), 7)), "a b/ c > ");
-  equal(told(merged(second, page("e/", ["e/"], "f"), 7)), "a b/ c d e/ > f", "a complete listing has grown");
-  equal(told(merged(first, page("x", ["x"], ""), 7)), "x > ", "a page far behind begins a new listing");
-});
-
-test("news are marked: newer revisions, and keys where there was none; not what is loaded for the first time", () => {
-  const old = listing(["a", "c"], "d");
-  const entries = [entry("a", 1), entry("b", 9), entry("c", 2), entry("d", 9)];
-  const { entries: now } = merged(old, { from: ROOT, entries, next: ROOT }, 7);
-  deepEqual(
-    now.map(({ changedMs }) => changedMs),
-    [0, 7, 7, 0],
-  );
+  equal(told(merged(second, page("b/", ["b/", "bb"], "d"))), "a b/ bb d e/ > ", "c is gone, bb is new");
+  equal(told(merged(second, page("b/", ["b/"], "c"))), "a b/ c d e/ > ");
+  equal(told(merged(second, page("c", ["c", "d"], "e/x"))), "a b/ c d e/ > ", "the next key is the first one in a folder");
+  equal(told(merged(first, page("a", ["a"], "b/1"))), "a b/ > c", "what was loaded behind stays");
+  equal(told(merged(second, page("d", [], ""))), "a b/ c > ");
+  equal(told(merged(second, page("e/", ["e/"], "f"))), "a b/ c d e/ > f", "a complete listing has grown");
+  equal(told(merged(first, page("x", ["x"], ""))), "x > ", "a page far behind begins a new listing");
 });
 
 test("rows: open folders with what is in them, and what is not loaded yet", () => {

@@ -3,7 +3,7 @@
  * It must never lose a place: a newer answer replaces just the stretch of keys that it covers.
  */
 import type { KeyEntry } from "../../../src/api/gen/keyspace_pb.ts";
-import { foldersOf, joined, type KeyName, nameOf, ROOT } from "../../parts/key-name.ts";
+import { foldersOf, type KeyName, nameOf, ROOT } from "../../parts/key-name.ts";
 
 /** A key, or a folder with the sums of its keys. */
 export type Entry = {
@@ -17,8 +17,6 @@ export type Entry = {
   /** 0n: none. */
   readonly lease: bigint;
   readonly isDeleted: boolean;
-  /** When a newer revision of it came, by this browser's clock; 0 while none did. */
-  readonly changedMs: number;
 };
 
 /** A stretch of a folder: its entries from the key `from` on, and before `next`. ROOT stands for the folder's start, and for its end. */
@@ -27,7 +25,7 @@ export type Listing = { readonly from: KeyName; readonly entries: readonly Entry
 export type Listings = ReadonlyMap<KeyName, Listing>;
 
 export function entryOf(prefix: KeyName, { name, keys, atLeast, valueBytes, liveBytes, revision, lease, deleted }: KeyEntry): Entry {
-  const whole = joined(prefix, nameOf(name));
+  const whole = `${prefix}${nameOf(name)}` as KeyName;
   return {
     name: whole,
     folder: whole.endsWith("/") && (keys > 0n || atLeast) ? { keys: Number(keys), atLeast } : undefined,
@@ -35,28 +33,17 @@ export function entryOf(prefix: KeyName, { name, keys, atLeast, valueBytes, live
     revision: Number(revision),
     lease,
     isDeleted: deleted,
-    changedMs: 0,
   };
 }
 
 /** The listing with the stretch of `page` as the page has it. A page that does not touch the listing replaces it. */
-export function merged(old: Listing | undefined, page: Listing, nowMs: number): Listing {
+export function merged(old: Listing | undefined, page: Listing): Listing {
   if (old === undefined || page.from < old.from || (old.next !== ROOT && page.from > old.next)) {
     return page;
   }
   const before = old.entries.filter(({ name }) => name < page.from);
   const behind = page.next === ROOT ? [] : old.entries.filter((entry) => isBehind(entry, page.next));
-  const known = new Map(old.entries.slice(before.length, old.entries.length - behind.length).map((entry) => [entry.name, entry]));
-  const entries = page.entries.map((entry) => {
-    const last = known.get(entry.name);
-    const isNews = last === undefined ? isLoaded(old, entry.name) : entry.revision > last.revision;
-    return { ...entry, changedMs: isNews ? nowMs : (last?.changedMs ?? 0) };
-  });
-  return { from: old.from, entries: [...before, ...entries, ...behind], next: behind.length === 0 ? page.next : old.next };
-}
-
-function isLoaded({ next }: Listing, name: KeyName): boolean {
-  return next === ROOT || name < next;
+  return { from: old.from, entries: [...before, ...page.entries, ...behind], next: behind.length === 0 ? page.next : old.next };
 }
 
 /** Whether an entry is not before the key `next`, which may be the first one in its folder. */
