@@ -21,8 +21,8 @@ export type Draft = {
   readonly value: Uint8Array | undefined;
   /** "conflict": it was not saved, since somebody changed the key; `base` is now what they wrote. */
   readonly step: "write" | "review" | "conflict";
-  /** The key's lease when the change was begun. */
-  readonly lease: bigint;
+  /** The first `base`, before any conflict. */
+  readonly origin: Base;
   /** The revision whose value is brought back. */
   readonly restores?: bigint;
   /** The save that is on its way, or has failed. It may end while another key is shown. */

@@ -4,11 +4,13 @@ import { useMemo, useState } from "preact/hooks";
 import { isTimeKnown } from "../../../src/api/operator/write-time.ts";
 import { countText, sizeText, whenText } from "../../parts/format.ts";
 import { diffLines, inBrief } from "./diff.ts";
-import { Difference } from "./difference.tsx";
+import { Difference, Line } from "./difference.tsx";
+import { isChanged } from "./draft.ts";
 import type { KeyLog, Version } from "./key-log.ts";
-import { comparable } from "./value-forms.ts";
+import { Value } from "./value.tsx";
+import { comparable, formsOf } from "./value-forms.ts";
 
-/** A summary of larger values is their size. */
+/** The summary of a larger or binary value is its size. */
 const BRIEF_BYTES_MAX = 16 * 1024;
 
 type Props = {
@@ -20,8 +22,7 @@ type Props = {
 
 export function History({ log, onRestore, onMore }: Props): JSX.Element {
   const [open, setOpen] = useState<bigint | undefined>(undefined);
-  const { versions, hasMore, compactedRevision } = log;
-  const isCut = versions.at(-1)?.version !== 1n && !hasMore;
+  const { versions, hasMore } = log;
   return (
     <section class="history" aria-labelledby="history">
       <h3 id="history">History</h3>
@@ -30,27 +31,23 @@ export function History({ log, onRestore, onMore }: Props): JSX.Element {
           const { revision, value } = version;
           const before = versions[index + 1];
           const isOpen = revision === open;
-          // As in `revert`: a restored lock would never be released, and a restored value would end with another's lease.
-          const isLeased = version.lease !== 0n || versions[0]?.lease !== 0n;
-          const isEarlier = index > 0 && value !== undefined && onRestore !== undefined;
           return (
             <li key={String(revision)}>
               <button type="button" class="version" aria-expanded={isOpen} onClick={() => setOpen(isOpen ? undefined : revision)}>
                 <span>{countText(revision)}</span>
                 <span class="soft">{writtenText(version)}</span>
-                <Brief before={before} version={version} isOldest={before === undefined && (isCut || hasMore)} />
+                <span class="what mono">
+                  <Brief before={before} version={version} />
+                </span>
               </button>
               {isOpen && (
                 <div class="opened">
-                  <Difference before={before?.value} after={value} />
-                  {isEarlier && isLeased && (
-                    <p class="small soft">This key had or has a lease, as a lock does, so it cannot be restored.</p>
+                  {before === undefined && version.version !== 1n ? (
+                    value && <Value value={value} />
+                  ) : (
+                    <Difference before={before?.value} after={value} />
                   )}
-                  {isEarlier && !isLeased && (
-                    <button type="button" onClick={() => onRestore(version)}>
-                      Restore revision {countText(revision)}
-                    </button>
-                  )}
+                  {onRestore && <Restore version={version} newest={versions[0] ?? version} onRestore={onRestore} />}
                 </div>
               )}
             </li>
@@ -62,10 +59,24 @@ export function History({ log, onRestore, onMore }: Props): JSX.Element {
           Older versions
         </button>
       )}
-      {isCut && compactedRevision > 0n && (
-        <p class="small soft">Older versions are gone: the history begins at revision {countText(compactedRevision + 1n)}.</p>
-      )}
+      {!hasMore && versions.at(-1)?.version !== 1n && <p class="small soft">Older versions are gone: the history was compacted.</p>}
     </section>
+  );
+}
+
+type RestoreProps = { readonly version: Version; readonly newest: Version; readonly onRestore: (version: Version) => void };
+
+export function Restore({ version, newest, onRestore }: RestoreProps): JSX.Element | null {
+  if (version.value === undefined || !isChanged({ base: newest, value: version.value })) {
+    return null;
+  }
+  // As in `revert`: a restored lock would never be released, and a restored value would end with another's lease.
+  return version.lease !== 0n || newest.lease !== 0n ? (
+    <p class="small soft">This key had or has a lease, as a lock does, so it cannot be restored.</p>
+  ) : (
+    <button type="button" onClick={() => onRestore(version)}>
+      Restore revision {countText(version.revision)}
+    </button>
   );
 }
 
@@ -78,20 +89,23 @@ export function writtenText(version: Version): string {
   return when === "just now" ? "earlier" : `${when.endsWith(" ago") ? "over" : "before"} ${when}`;
 }
 
-type BriefProps = { readonly version: Version; readonly before: Version | undefined; readonly isOldest: boolean };
+type BriefProps = { readonly version: Version; readonly before: Version | undefined };
 
-function Brief({ version: { value }, before, isOldest }: BriefProps): JSX.Element {
+function Brief({ version: { value, version }, before }: BriefProps): JSX.Element {
   const old = before?.value;
-  const text = useMemo(() => {
-    if (value === undefined) {
-      return "deleted";
-    }
-    if (old === undefined) {
-      return isOldest ? sizeText(value.length) : "created";
-    }
-    const isLarge = value.length > BRIEF_BYTES_MAX || old.length > BRIEF_BYTES_MAX;
-    const change = isLarge ? "" : inBrief(diffLines(...comparable(old, value)));
-    return change || (old.length === value.length ? sizeText(value.length) : `${sizeText(old.length)} → ${sizeText(value.length)}`);
-  }, [value, old, isOldest]);
-  return <span class="what mono">{text}</span>;
+  const { first, hasMore } = useMemo(() => {
+    const isCompared = old && value && [old, value].every((one) => one.length <= BRIEF_BYTES_MAX && formsOf(one).best !== "hex");
+    return inBrief(isCompared ? diffLines(...comparable(old, value)) : []);
+  }, [value, old]);
+  if (first.length === 0) {
+    return <>{value === undefined ? "deleted" : version === 1n ? "created" : sizeText(value.length)}</>;
+  }
+  return (
+    <>
+      {first.map((line, index) => (
+        <Line key={index} {...line} />
+      ))}
+      {hasMore && <span>…</span>}
+    </>
+  );
 }

@@ -3,32 +3,25 @@
  * out piece by piece and not made anew.
  */
 
-const PIECES = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
+/** A string, an empty object or list, a sign, or another value. */
+const PIECES = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s{}[\],:"]+/g;
 const INDENT = "  ";
-/** A list without lists or objects in it takes one line up to this. */
-const LINE_CHARACTERS = 72;
+/** Without a limit, the lines of deep JSON would take the square of its size. */
+const INDENTS_MAX = 32;
 
 /** `text` in lines; undefined where it is neither an object nor a list. */
 export function linesOfJson(text: string): string | undefined {
   if (!/^\s*[[{]/.test(text) || !isJson(text)) {
     return undefined;
   }
-  const pieces = text.match(PIECES) ?? [];
   const out: string[] = [];
   let depth = 0;
-  const newLine = (): void => void out.push("\n", INDENT.repeat(depth));
-  for (let at = 0; at < pieces.length; at++) {
-    const piece = pieces[at] as string;
+  const newLine = (): void => void out.push("\n", INDENT.repeat(Math.min(depth, INDENTS_MAX)));
+  for (const [piece] of text.matchAll(PIECES)) {
     if (piece === "{" || piece === "[") {
-      const short = shortList(pieces, at);
-      if (short !== undefined) {
-        out.push(short.text);
-        at = short.last;
-      } else {
-        out.push(piece);
-        depth++;
-        newLine();
-      }
+      out.push(piece);
+      depth++;
+      newLine();
     } else if (piece === "}" || piece === "]") {
       depth--;
       newLine();
@@ -50,24 +43,4 @@ export function isJson(text: string): boolean {
   } catch {
     return false;
   }
-}
-
-/** The list that begins at `from` in one line, where it is short and plain; of objects only the empty one. */
-function shortList(pieces: readonly string[], from: number): { readonly text: string; readonly last: number } | undefined {
-  const opening = pieces[from];
-  if (opening === "{") {
-    return pieces[from + 1] === "}" ? { text: "{}", last: from + 1 } : undefined;
-  }
-  let text = "[";
-  for (let at = from + 1; text.length < LINE_CHARACTERS; at++) {
-    const piece = pieces[at];
-    if (piece === undefined || piece === "{" || piece === "[") {
-      return undefined;
-    }
-    text += piece === "," ? ", " : piece;
-    if (piece === "]") {
-      return { text, last: at };
-    }
-  }
-  return undefined;
 }

@@ -22,8 +22,6 @@ export type KeyLog = {
   readonly versions: readonly Version[];
   /** All writes up to it are in `versions`. */
   readonly revision: bigint;
-  /** The history begins behind it. */
-  readonly compactedRevision: bigint;
   /** The server has older versions that are not loaded. */
   readonly hasMore: boolean;
 };
@@ -32,8 +30,8 @@ export type KeyLog = {
 const VERSIONS_MAX = 500;
 const VALUE_BYTES_MAX = 32 * 1024 * 1024;
 
-export function logOf({ versions, revision, compactedRevision, more }: HistoryResponse, nowMs: number): KeyLog {
-  return { versions: versions.map((version) => versionOf(version, nowMs)), revision, compactedRevision, hasMore: more };
+export function logOf({ versions, revision, more }: HistoryResponse, nowMs: number): KeyLog {
+  return { versions: versions.map((version) => versionOf(version, nowMs)), revision, hasMore: more };
 }
 
 /** With `older`, the versions before the revision `before`, unless the log no longer ends there. */

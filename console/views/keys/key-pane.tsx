@@ -15,10 +15,12 @@ import { ABSENT, type Draft, type Outcome } from "./draft.ts";
 import { Editor } from "./editor.tsx";
 import { FolderPane } from "./folder/folder-pane.tsx";
 import { followKey } from "./follow-key.ts";
-import { History, writtenText } from "./history.tsx";
+import { History, Restore, writtenText } from "./history.tsx";
 import { type KeyLog, logOf, type Version, withOlder } from "./key-log.ts";
+import { savedText } from "./review.tsx";
 import { useLeases } from "./use-leases.ts";
 import { Value } from "./value.tsx";
+import { isEditable } from "./value-forms.ts";
 
 type Props = {
   readonly name: KeyName;
@@ -27,7 +29,7 @@ type Props = {
   readonly onSaved: () => void;
 };
 
-type Change = Omit<Draft, "base" | "lease">;
+type Change = Omit<Draft, "base" | "origin">;
 
 /** Drawn anew for each key: `key={name}`. */
 export function KeyPane({ name, draft, onDraft, onSaved }: Props): JSX.Element {
@@ -39,7 +41,7 @@ export function KeyPane({ name, draft, onDraft, onSaved }: Props): JSX.Element {
   const isFolder = name.endsWith("/");
   const begin = (change: Change): void => {
     setSaved(undefined);
-    onDraft({ ...change, base: newest ?? ABSENT, lease: newest?.lease ?? 0n });
+    onDraft({ ...change, base: newest ?? ABSENT, origin: newest ?? ABSENT });
   };
   const restore = ({ value, revision }: Version): void => begin({ value, restores: revision, step: "review" });
   const finish = (outcome: Outcome): void => {
@@ -60,7 +62,8 @@ export function KeyPane({ name, draft, onDraft, onSaved }: Props): JSX.Element {
         {draft !== undefined && <Editor name={name} draft={draft} newest={newest} onChange={onDraft} onDone={finish} />}
         {draft === undefined && log !== undefined && newest !== undefined && (
           <>
-            <Present newest={newest} versions={log.versions} onBegin={mayWrite ? begin : undefined} />
+            {newest.value !== undefined && <Present value={newest.value} onBegin={mayWrite ? begin : undefined} />}
+            {newest.value === undefined && mayWrite && <Restore version={log.versions[1] ?? newest} newest={newest} onRestore={restore} />}
             <div role="status">
               {saved !== undefined && newest.revision <= saved.now.revision && <p class="note">{savedText(saved)}</p>}
             </div>
@@ -93,12 +96,15 @@ function useKeyLog(name: KeyName): { readonly log: KeyLog | undefined; readonly 
   return { log, error, loadOlder: () => void loadOlder().catch(() => setFailures((count) => count + 1)) };
 }
 
+/** A longer name may have to be scrolled, also by keyboard. */
+const SHORT_NAME_BYTES = 80;
+
 /** The name, in which each folder leads to its own page. */
 function Path({ name }: { readonly name: KeyName }): JSX.Element {
   const folders = foldersOf(name).filter((folder) => folder !== name);
   const behind = (folder: KeyName | undefined, whole: KeyName): string => textOf(whole.slice((folder ?? ROOT).length) as KeyName);
   return (
-    <h2 class="path">
+    <h2 class="path" tabIndex={name.length > SHORT_NAME_BYTES ? 0 : undefined}>
       {folders.map((folder, index) => (
         <a key={folder} href={fragmentOf("keys", textOf(folder))}>
           {behind(folders[index - 1], folder)}
@@ -107,14 +113,6 @@ function Path({ name }: { readonly name: KeyName }): JSX.Element {
       {behind(folders.at(-1), name)}
     </h2>
   );
-}
-
-function savedText({ kind, now }: Outcome): string {
-  const revision = `revision ${countText(now.revision)}`;
-  if (now.value === undefined) {
-    return kind === "saved" ? `Deleted at ${revision}.` : "The key is deleted already.";
-  }
-  return kind === "saved" ? `Saved at ${revision}.` : `The key has this value already, since ${revision}.`;
 }
 
 function Facts({ newest }: { readonly newest: Version | undefined }): JSX.Element {
@@ -150,45 +148,29 @@ function Facts({ newest }: { readonly newest: Version | undefined }): JSX.Elemen
   );
 }
 
-/** A browser's text area freezes for seconds on a megabyte. */
-const EDITED_BYTES_MAX = 200_000;
-
 type PresentProps = {
-  readonly newest: Version;
-  readonly versions: readonly Version[];
+  readonly value: Uint8Array;
   /** Undefined where the user may not change the key. */
   readonly onBegin: ((change: Change) => void) | undefined;
 };
 
-/** The value as it is, or the way back to the last one. */
-function Present({ newest: { value }, versions, onBegin }: PresentProps): JSX.Element | null {
-  const last = versions.find((version) => version.value !== undefined);
-  if (value === undefined) {
-    return onBegin === undefined || last?.lease !== 0n ? null : (
-      <div class="row actions">
-        <button type="button" onClick={() => onBegin({ value: last.value, restores: last.revision, step: "review" })}>
-          Restore …
-        </button>
-      </div>
-    );
-  }
+function Present({ value, onBegin }: PresentProps): JSX.Element {
+  const canEdit = isEditable(value);
   const text = utf8Decode(value);
-  const obstacle =
-    text === undefined ? "This value is not text" : value.length > EDITED_BYTES_MAX ? "This value is too long to edit here" : "";
   return (
     <Value value={value}>
       <div class="row push">
         {onBegin && (
           <button
             type="button"
-            disabled={obstacle !== ""}
-            title={obstacle === "" ? undefined : `${obstacle}: write it with a program.`}
+            disabled={!canEdit}
+            title={canEdit ? undefined : "This value is binary or too long: write it with a program."}
             onClick={() => onBegin({ value, step: "write" })}
           >
             Edit
           </button>
         )}
-        <Copy text={text} />
+        {isSecureContext && text !== undefined && <Copy text={text} />}
         {onBegin && (
           <button type="button" onClick={() => onBegin({ value: undefined, step: "review" })}>
             Delete …
@@ -201,17 +183,16 @@ function Present({ newest: { value }, versions, onBegin }: PresentProps): JSX.El
 
 const COPIED_MS = 1200;
 
-function Copy({ text }: { readonly text: string | undefined }): JSX.Element {
+/** Browsers offer the clipboard only to pages of this machine, and by https. */
+function Copy({ text }: { readonly text: string }): JSX.Element {
   const [isCopied, setCopied] = useState(false);
-  /** Browsers offer it to pages of this machine, and by https. */
-  const clipboard: Clipboard | undefined = navigator.clipboard;
   const copy = async (): Promise<void> => {
-    await clipboard?.writeText(text ?? "");
+    await navigator.clipboard.writeText(text);
     setCopied(true);
     setTimeout(() => setCopied(false), COPIED_MS);
   };
   return (
-    <button type="button" disabled={text === undefined || clipboard === undefined} onClick={() => void copy()}>
+    <button type="button" onClick={() => void copy()}>
       {isCopied ? "Copied" : "Copy"}
     </button>
   );

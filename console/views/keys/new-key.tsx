@@ -5,10 +5,9 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { utf8Encode } from "../../../src/base/utf8.ts";
 import { useRights } from "../../members/rights.ts";
 import { type KeyName, nameOf, nameOfText, textOf } from "../../parts/key-name.ts";
-import { onceOnly } from "../../parts/once-only.ts";
 import { ABSENT, isTyped } from "./draft.ts";
 import { changeDrafts, type Drafts, EMPTY_FORM, type NewKeyForm, setDraft } from "./drafts.ts";
-import { ValueBox } from "./editor.tsx";
+import { ValueForm } from "./editor.tsx";
 
 type Props = { readonly drafts: Drafts; readonly onReview: (name: KeyName) => void };
 
@@ -25,7 +24,7 @@ export function NewKey({ drafts: { form, ofKeys }, onReview }: Props): JSX.Eleme
     const taken = earlier !== undefined && isTyped(earlier) ? "You have an unsaved change of this key. Save or discard that first." : "";
     box.current?.setCustomValidity(name === "" || mayWrite ? taken : "You may not write a key of this name.");
     if (box.current?.reportValidity() === true) {
-      setDraft(name, { base: ABSENT, value: form.value, step: "review", lease: 0n });
+      setDraft(name, { base: ABSENT, value: form.value, step: "review", origin: ABSENT });
       close();
       onReview(name);
     }
@@ -50,6 +49,12 @@ export function NewKey({ drafts: { form, ofKeys }, onReview }: Props): JSX.Eleme
           currentTarget.setCustomValidity("");
           change({ text: currentTarget.value });
         }}
+        onKeyDown={(event) => {
+          if (event.key === "Enter" && !event.isComposing) {
+            event.preventDefault();
+            document.getElementById("value")?.focus();
+          }
+        }}
       />
       {form.text.includes("\\") && (
         <p class="small soft escapes">
@@ -64,18 +69,10 @@ export function NewKey({ drafts: { form, ofKeys }, onReview }: Props): JSX.Eleme
           Lists show a plain backslash twice, and this key as <code>{textOf(name)}</code>
         </p>
       )}
-      <span class="small soft" aria-hidden="true">
+      <label class="small soft" for="value">
         Value
-      </span>
-      <ValueBox value={form.value} onInput={(value) => change({ value })} onReview={review} />
-      <div class="row actions">
-        <button type="button" class="main" onClick={review}>
-          Review change
-        </button>
-        <button type="button" class="bare" onClick={onceOnly(close)}>
-          Discard
-        </button>
-      </div>
+      </label>
+      <ValueForm value={form.value} onInput={(value) => change({ value })} onReview={review} onDiscard={close} />
     </>
   );
 }

@@ -7,6 +7,7 @@ import { utf8Decode } from "../../../src/base/utf8.ts";
 import { CallError, CODE, isDenied } from "../../members/call-error.ts";
 import { useCluster, useMembers } from "../../members/context.ts";
 import type { Members } from "../../members/members.ts";
+import { useRights } from "../../members/rights.ts";
 import { countText } from "../../parts/format.ts";
 import type { KeyName } from "../../parts/key-name.ts";
 import { onceOnly } from "../../parts/once-only.ts";
@@ -14,7 +15,7 @@ import { Difference } from "./difference.tsx";
 import { type Base, type Draft, isChanged, isTyped, type Outcome, save } from "./draft.ts";
 import { draftOf } from "./drafts.ts";
 import { isJson } from "./json-text.ts";
-import { formsOf } from "./value-forms.ts";
+import { formsOf, isEditable } from "./value-forms.ts";
 
 export type StepProps = {
   readonly name: KeyName;
@@ -30,16 +31,14 @@ export type StepProps = {
 export function Review(props: StepProps): JSX.Element {
   const { draft, newest, onChange } = props;
   const { base, value, step, attempt } = draft;
-  const edit = (): void => onChange({ ...draft, step: "write", attempt: undefined });
-  const discard = (): void => onChange(undefined);
+  const edited: Draft = { ...draft, step: "write", attempt: undefined };
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.key === "Enter" && event.repeat) {
       event.preventDefault();
     } else if (event.key === "Escape" && attempt !== "running") {
-      (isTyped(draft) ? edit : discard)();
+      onChange(isTyped(draft) ? edited : undefined);
     }
   };
-  const members = useMembers();
   return (
     // biome-ignore lint/a11y/noStaticElementInteractions: it only hears the keys of its buttons
     <div onKeyDown={onKeyDown}>
@@ -47,42 +46,52 @@ export function Review(props: StepProps): JSX.Element {
       <Difference before={base.value} after={value} />
       <Warnings draft={draft} />
       {attempt !== "running" && <Moved draft={draft} newest={newest} />}
-      {typeof attempt === "object" && <Failure draft={draft} error={attempt.error} />}
-      <Answers draft={draft} onSave={() => void send(members, props)} onEdit={edit} onDiscard={discard} />
+      {typeof attempt === "object" && !isMoved(base, newest) && <Failure draft={draft} error={attempt.error} />}
+      <Answers {...props} onEdit={() => onChange(edited)} />
       {step !== "conflict" && <p class="small soft">{guardOf(draft)}</p>}
     </div>
   );
 }
 
-type AnswersProps = { readonly draft: Draft } & Readonly<Record<"onSave" | "onEdit" | "onDiscard", () => void>>;
-
 /** None can be chosen while a save is on its way: it cannot be called off, and its end would drop further text. */
-function Answers({ draft, onSave, onEdit, onDiscard }: AnswersProps): JSX.Element {
-  const { value, step, attempt } = draft;
+function Answers(props: StepProps & { readonly onEdit: () => void }): JSX.Element {
+  const { name, draft, newest, onChange, onEdit } = props;
+  const { base, value, step, attempt } = draft;
+  const members = useMembers();
+  const mayWrite = useRights().mayWrite(name);
   const first = useRef<HTMLButtonElement>(null);
   useLayoutEffect(() => first.current?.focus({ preventScroll: true }), []);
   const isBusy = attempt === "running";
   const isConflict = step === "conflict";
-  const canEdit = value !== undefined && formsOf(value).text !== undefined;
+  const canEdit = isTyped(draft) || (value !== undefined && isEditable(value));
+  const wouldConflict = !isBusy && isMoved(base, newest) && isChanged({ base: newest, value });
+  const go = (): void => (wouldConflict ? onChange(inConflict(draft, newest)) : void send(members, props));
   const focused = !isConflict && isTyped(draft) ? "save" : canEdit ? "edit" : "keep";
   return (
     <div class="row actions">
-      <button
-        ref={focused === "save" ? first : null}
-        type="button"
-        class={isConflict || value === undefined ? "hot" : "main"}
-        disabled={!isChanged(draft)}
-        aria-disabled={isBusy}
-        onClick={onceOnly(() => isBusy || onSave())}
-      >
-        {saveText(draft)}
-      </button>
+      {mayWrite && isChanged(draft) && (
+        <button
+          ref={focused === "save" ? first : null}
+          type="button"
+          class={isConflict || value === undefined ? "hot" : "main"}
+          aria-disabled={isBusy}
+          onClick={onceOnly(() => isBusy || go())}
+        >
+          {wouldConflict ? "Compare with theirs" : saveText(draft)}
+        </button>
+      )}
       {canEdit && (
         <button ref={focused === "edit" ? first : null} type="button" disabled={isBusy} onClick={onceOnly(onEdit)}>
           {isConflict ? "Edit mine" : "Edit"}
         </button>
       )}
-      <button ref={focused === "keep" ? first : null} type="button" class="bare" disabled={isBusy} onClick={onceOnly(onDiscard)}>
+      <button
+        ref={focused === "keep" ? first : null}
+        type="button"
+        class="bare"
+        disabled={isBusy}
+        onClick={onceOnly(() => onChange(undefined))}
+      >
         {isConflict ? "Keep theirs" : value === undefined ? "Keep it" : "Discard"}
       </button>
     </div>
@@ -99,23 +108,40 @@ async function send(members: Members, { name, draft, onChange, onDone }: StepPro
   if (result.kind === "failed") {
     onChange({ ...draft, attempt: result });
   } else if (result.kind === "conflict") {
-    onChange({ ...draft, base: result.now, step: "conflict", attempt: undefined });
+    onChange(inConflict(draft, result.now));
   } else {
     onDone(result);
   }
 }
 
+function inConflict(draft: Draft, base: Base): Draft {
+  return { ...draft, base, step: "conflict", attempt: undefined };
+}
+
+function isMoved(base: Base, newest: Base | undefined): newest is Base {
+  return newest !== undefined && newest.revision > base.revision && (newest.value ?? base.value) !== undefined;
+}
+
 /** Tells of a write that the draft is not based on. */
 export function Moved({ draft, newest }: Pick<StepProps, "draft" | "newest">): JSX.Element {
-  const { base } = draft;
-  const isMoved = newest !== undefined && newest.revision > base.revision && (newest.value ?? base.value) !== undefined;
-  const what =
-    base.value === undefined
-      ? "This key exists already"
-      : `Somebody ${newest?.value === undefined ? "deleted" : "changed"} this key meanwhile`;
-  return (
-    <div role="status">{isMoved && <p class="note hot">{`${what}, at revision ${countText(newest.revision)}.${keptText(draft)}`}</p>}</div>
-  );
+  return <div role="status">{isMoved(draft.base, newest) && <p class="note hot">{movedText(draft, newest)}</p>}</div>;
+}
+
+function movedText(draft: Draft, now: Base): string {
+  if (!isChanged({ base: now, value: draft.value })) {
+    return savedText({ kind: "already", now });
+  }
+  const verb = now.value === undefined ? "deleted" : "changed";
+  const what = draft.base.value === undefined ? "This key exists already" : `Somebody ${verb} this key meanwhile`;
+  return `${what}, at revision ${countText(now.revision)}.${keptText(draft)}`;
+}
+
+export function savedText({ kind, now }: Outcome): string {
+  const revision = `revision ${countText(now.revision)}`;
+  if (now.value === undefined) {
+    return kind === "saved" ? `Deleted at ${revision}.` : "The key is deleted already.";
+  }
+  return kind === "saved" ? `Saved at ${revision}.` : `The key has this value already, since ${revision}.`;
 }
 
 function keptText(draft: Draft): string {
@@ -136,7 +162,7 @@ function Conflict({ draft }: { readonly draft: Draft }): JSX.Element {
 
 /** What saving would do, and the difference does not show. */
 function Warnings({ draft }: { readonly draft: Draft }): JSX.Element | null {
-  const { base, value, lease, restores } = draft;
+  const { base, value, origin, restores } = draft;
   if (value === undefined) {
     return null;
   }
@@ -147,15 +173,15 @@ function Warnings({ draft }: { readonly draft: Draft }): JSX.Element | null {
         <p class="note hot">This value was JSON. {restores === undefined ? "Your text" : "The older one"} is not.</p>
       )}
       {losesLease(draft) && <p class="note hot">This key had a lease when you began, and has none now. Once saved, it never expires.</p>}
-      {base.lease !== 0n && base.lease !== lease && (
+      {base.lease !== 0n && base.lease !== origin.lease && (
         <p class="note hot">This key has somebody's lease now, as a lock does. It keeps that lease, and ends with it.</p>
       )}
     </>
   );
 }
 
-function losesLease({ base, lease }: Draft): boolean {
-  return lease !== 0n && base.lease === 0n;
+function losesLease({ base, origin }: Draft): boolean {
+  return origin.lease !== 0n && base.lease === 0n;
 }
 
 function Failure({ draft, error }: { readonly draft: Draft; readonly error: unknown }): JSX.Element {
@@ -175,6 +201,9 @@ function Failure({ draft, error }: { readonly draft: Draft; readonly error: unkn
 function questionOf({ base, value, restores }: Draft): string {
   if (value === undefined) {
     return `Delete this key?${base.lease === 0n ? " Until the next compaction you can restore it." : ""}`;
+  }
+  if (!isChanged({ base, value })) {
+    return "Nothing is changed.";
   }
   if (restores !== undefined) {
     return `Restore revision ${countText(restores)}?`;

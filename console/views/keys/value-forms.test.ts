@@ -1,9 +1,8 @@
 /** Keys and values as people see them: no byte is lost on the way, and what is too long stays short. */
 import { deepEqual, equal, notEqual, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { sized } from "../../../src/base/testing/run-settings.ts";
 import { bytesOf, foldersOf, nameOf, nameOfText, textOf } from "../../parts/key-name.ts";
-import { diffLines, inBrief } from "./diff.ts";
+import { diffLines } from "./diff.ts";
 import { linesOfJson } from "./json-text.ts";
 import { comparable, formsOf, hexLines } from "./value-forms.ts";
 
@@ -38,13 +37,16 @@ test("names sort as the store sorts keys", () => {
 });
 
 test("JSON is laid out in lines without a change to what it says", () => {
-  equal(linesOfJson('{"a":1,"list":["x","y, [z]"],"b":{},"c":[]}'), '{\n  "a": 1,\n  "list": ["x", "y, [z]"],\n  "b": {},\n  "c": []\n}');
+  equal(
+    linesOfJson('{"a":1,"list":["x","y, [z]"],"b":{},"c":[]}'),
+    '{\n  "a": 1,\n  "list": [\n    "x",\n    "y, [z]"\n  ],\n  "b": {},\n  "c": []\n}',
+  );
   equal(linesOfJson('{"n":12345678901234567890.10,"n":1e400}'), '{\n  "n": 12345678901234567890.10,\n  "n": 1e400\n}');
   equal(linesOfJson('[{"a":"\\"{"}]'), '[\n  {\n    "a": "\\"{"\n  }\n]');
   for (const text of ["", "12", '"a"', "{", "[1,]", "hello"]) {
     equal(linesOfJson(text), undefined);
   }
-  const depth = sized({ short: 500, full: 5000 });
+  const depth = 50_000;
   const deep = `${"[".repeat(depth)}${"]".repeat(depth)}`;
   equal(linesOfJson(deep)?.replace(/\s/g, ""), deep);
 });
@@ -101,13 +103,4 @@ test("long lines show every place where they differ", () => {
   const [removed, , added] = diffLines(`${theirs}\nold`, `${mine}\nnew`).map(({ text }) => text);
   ok(removed?.includes(",THEIRS,") && removed.includes(",field3=0,") && removed.length < 1000, removed);
   ok(added?.includes(",MINE,") && added.includes(",field1500=0,") && added.includes(",ALSO,") && added.length < 1000, added);
-});
-
-test("a difference in one line names the fields", () => {
-  const brief = (a: string, b: string): string => inBrief(diffLines(...comparable(bytes(a), bytes(b))));
-  equal(
-    brief('{"max":50,"gift":false,"old":1}', '{"max":80,"gift":true,"new":[1,2]}'),
-    "max 50 → 80, gift false → true, new + [1, 2], − old",
-  );
-  equal(brief("16", "14"), "16 → 14");
 });

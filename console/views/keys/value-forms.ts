@@ -23,6 +23,13 @@ export function formsOf(value: Uint8Array): Forms {
   return { best, text, json };
 }
 
+/** A browser's text area freezes for seconds on a megabyte. */
+const EDITED_BYTES_MAX = 200_000;
+
+export function isEditable(value: Uint8Array): boolean {
+  return value.length <= EDITED_BYTES_MAX && formsOf(value).best !== "hex";
+}
+
 const LINE_BYTES = 16;
 const OFFSET_DIGITS = 8;
 
@@ -46,5 +53,5 @@ export function comparable(before: Uint8Array, after: Uint8Array): readonly [str
   if (jsonA !== undefined && jsonB !== undefined && jsonA !== jsonB) {
     return [jsonA, jsonB];
   }
-  return a.text === undefined || b.text === undefined ? [hexLines(before), hexLines(after)] : [a.text, b.text];
+  return a.best === "hex" || b.best === "hex" ? [hexLines(before), hexLines(after)] : [a.text ?? "", b.text ?? ""];
 }

@@ -20,7 +20,7 @@ test("the first use of Keys", { skip: LACKS_BROWSER }, (t) =>
       await becomes(() => labelsOf(page), ["aaa", "app/", "colour", "zone", "zebra"]);
       await other.deletePrefix("app/");
       await becomes(() => labelsOf(page), ["aaa", "zebra"]);
-      await button(page, "Restore …").click();
+      await button(page, /^Restore revision/).click();
       await button(page, "Save").click();
       await becomes(() => labelsOf(page), ["aaa", "app/", "colour", "zebra"]);
     });
@@ -102,7 +102,7 @@ test("Keys follows the store", { skip: LACKS_BROWSER || ONLY_IN_FULL }, (t) =>
       await button(page, "Older versions").evaluate((more: { click(): void }) => [more.click(), more.click()]);
       await becomes(async () => (await revisions()).length >= 105, true);
       const revision = await other.put("busy", "last");
-      await page.getByText("104 → last").waitFor();
+      await page.getByText("−104+last").waitFor();
       equal((await revisions()).length, 106);
       await other.ask("kv/compaction", { revision });
       await becomes(async () => (await revisions()).length, 1);

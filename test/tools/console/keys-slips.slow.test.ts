@@ -34,7 +34,7 @@ test("slips in Keys", { skip: LACKS_BROWSER }, (t) =>
       await button(page, /^Save mine/).waitFor();
       equal(await focusOf(page), "Edit mine");
       const revision = await other.put("k", "theirs again");
-      await button(page, /^Save mine/).press("Enter");
+      await button(page, /^Save mine|^Compare/).press("Enter");
       await button(page, `Save mine over revision ${revision}`).waitFor();
       await page.keyboard.press("Enter");
       equal(await valueBox(page).inputValue(), "mine1");
@@ -57,7 +57,7 @@ test("slips in Keys", { skip: LACKS_BROWSER }, (t) =>
       await page.getByText(/^Saved at revision/).waitFor();
       notEqual(await focusOf(page), "BODY");
       await other.delete("k");
-      await button(page, "Restore …").waitFor();
+      await button(page, /^Restore revision/).waitFor();
       notEqual(await focusOf(page), "BODY");
       doesNotMatch(await paneText(page), /Saved at/);
     });
@@ -161,7 +161,10 @@ test("slips in Keys", { skip: LACKS_BROWSER }, (t) =>
       deepEqual([await page.getByLabel("Name").inputValue(), await valueBox(page).inputValue()], ["k2", "typed"]);
       await button(page, "Discard").click();
       await button(page, "Delete …").click();
-      await other.ask("auth/role/grant", { name: "ann", perm: { permType: "READ", key: btoa("k"), range_end: btoa("l") } });
+      await page.route("**/kv/txn", async (route) => {
+        await other.ask("auth/role/grant", { name: "ann", perm: { permType: "READ", key: btoa("k"), range_end: btoa("l") } });
+        await route.continue();
+      });
       await button(page, "Delete").click();
       equal(await page.locator(".pane [role=alert]").textContent(), "Not deleted: you need the rights to read and to write this key.");
     });

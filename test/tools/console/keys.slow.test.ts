@@ -67,14 +67,14 @@ test("the keys of a store", { skip: LACKS_BROWSER }, async (t) => {
       await page.getByText('"max": 80').waitFor();
       await button(page, "Hex").click();
       match((await shownValue(page).textContent()) ?? "", /^00000000 {2}7b 22 6d 61 78/);
-      deepEqual(await versionsOf(page), ["max 50 → 80, gift false → true", "created"]);
+      deepEqual(await versionsOf(page), ['−"max": 50,−"gift": false+"max": 80,+"gift": true', "created"]);
       await page.locator(".version").nth(1).click();
       await button(page, /^Restore revision/).click();
       await page.getByText("Saves only if the key is still at revision").waitFor();
       await button(page, "Save").click();
       await page.getByText(/^Saved at revision/).waitFor();
       equal((await get(cluster, "app/limits"))?.value, base64('{"max":50,"gift":false}'));
-      await page.getByText("max 80 → 50, gift true → false").waitFor();
+      await page.getByText('−"max": 80,−"gift": true+"max": 50,+"gift": false').waitFor();
     });
 
     await t.test("the key of a released lock cannot be restored", async () => {
@@ -84,7 +84,7 @@ test("the keys of a store", { skip: LACKS_BROWSER }, async (t) => {
       await ask("lease/revoke", { ID: 99 });
       const page = await look("keys=app%2Flock");
       await page.locator(".version").nth(1).click();
-      await page.getByText("so it cannot be restored").waitFor();
+      await page.locator(".opened").getByText("so it cannot be restored").waitFor();
       equal(await page.getByRole("button", { name: /^Restore/, disabled: false }).count(), 0);
     });
 
@@ -113,7 +113,7 @@ test("the keys of a store", { skip: LACKS_BROWSER }, async (t) => {
       await button(one, "Save").click();
       await one.getByText(/^Saved at revision/).waitFor();
       await two.getByText(/^Somebody changed this key meanwhile/).waitFor();
-      await button(two, "Save").click();
+      await button(two, "Compare with theirs").click();
       await two.getByText(/^Not saved. The key has another value/).waitFor();
       deepEqual(await two.locator(".difference .removed span, .difference .added span").allTextContents(), ["16", "18"]);
       equal((await get(cluster, "app/replicas"))?.value, base64("16"));
@@ -122,7 +122,7 @@ test("the keys of a store", { skip: LACKS_BROWSER }, async (t) => {
       await button(two, "Review change").click();
       await button(two, "Save").click();
       await two.getByText(/^Saved at revision/).waitFor();
-      await one.getByText("16 → 18").waitFor();
+      await one.getByText("−16+18").waitFor();
     });
 
     await t.test("a draft stays with its key, and the key keeps its lease", async () => {
@@ -158,7 +158,7 @@ test("the keys of a store", { skip: LACKS_BROWSER }, async (t) => {
       await page.getByText(/^Deleted at revision/).waitFor();
       equal(await get(cluster, key), undefined);
       await page.reload();
-      await button(page, "Restore …").click();
+      await button(page, /^Restore revision/).click();
       await button(page, "Save").click();
       await page.getByText(/^Saved at revision/).waitFor();
       equal((await get(cluster, key))?.value, base64(value));
