@@ -64,7 +64,7 @@ test("the keys of a store", { skip: LACKS_BROWSER }, async (t) => {
       await put(cluster, ["app/limits", '{"max":50,"gift":false}']);
       await put(cluster, ["app/limits", '{"max":80,"gift":true}']);
       const page = await look("keys=app%2Flimits");
-      await page.getByText('"max": 80').waitFor();
+      await shownValue(page).getByText('"max": 80').waitFor();
       await button(page, "Hex").click();
       match((await shownValue(page).textContent()) ?? "", /^00000000 {2}7b 22 6d 61 78/);
       deepEqual(await versionsOf(page), ['−"max": 50,−"gift": false+"max": 80,+"gift": true', "created"]);
