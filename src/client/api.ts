@@ -510,7 +510,7 @@ export interface Job<V> {
   complete<T = void>(body?: (tx: Transaction<V>) => Promise<T> | T): Promise<T>;
   /** Gives up: when the handler ends, the job is kept as failed with this reason, however many tries it has left. */
   fail(reason: string | Error): void;
-  /** When the handler ends, the job waits until so many milliseconds from now. That costs no try. */
+  /** If the handler then returns, the job waits until so many milliseconds from now. That costs no try. */
   postpone(delayMs: number): void;
   /** As `Lock.guard`, for writes before the job is complete. */
   guard<W>(view: Store<W>): Store<W>;
