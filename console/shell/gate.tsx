@@ -1,13 +1,14 @@
 /** Shows the page, or the login form from the moment that the servers want one. It must never leave one user's data for the next. */
 import type { JSX } from "preact";
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import type { Notice } from "../members/end-token.ts";
 import { usePoll } from "../members/poll.ts";
 import { storedLogin } from "../members/token.ts";
+import { Question } from "../parts/question.tsx";
 import { Login } from "./login.tsx";
 import { LogoutContext } from "./logout.tsx";
 import { Shell } from "./shell.tsx";
-import type { Question, TabLogin } from "./tab-login.ts";
+import type { TabLogin } from "./tab-login.ts";
 import "./gate.css";
 
 const CHECK_EVERY_MS = 2000;
@@ -26,7 +27,19 @@ export function Gate({ tab }: { readonly tab: TabLogin }): JSX.Element {
       ) : (
         <Shell key={token} members={members} />
       )}
-      {question !== undefined && <Discard question={question} onKeep={() => tab.update({ question: undefined })} />}
+      {question !== undefined && (
+        <Question
+          title="Discard your changes?"
+          answers={[{ label: `Discard and ${question.action}`, isHarmful: true, act: question.proceed }]}
+          refusal="Keep my changes"
+          onClose={() => tab.update({ question: undefined })}
+        >
+          <p>
+            Keys has changes that are not saved. They are lost if you {question.action === "log in" ? "log in as somebody else" : "log out"}
+            .
+          </p>
+        </Question>
+      )}
     </LogoutContext.Provider>
   );
 }
@@ -42,25 +55,5 @@ function Banner({ notice, onDismiss }: { readonly notice: Notice; readonly onDis
         Dismiss
       </button>
     </div>
-  );
-}
-
-/** The harmless button comes first, and so has the focus. */
-function Discard({ question, onKeep }: { readonly question: Question; readonly onKeep: () => void }): JSX.Element {
-  const dialog = useRef<HTMLDialogElement>(null);
-  useLayoutEffect(() => dialog.current?.showModal(), []);
-  return (
-    <dialog ref={dialog} class="discard" aria-labelledby="discard" onClose={onKeep}>
-      <h2 id="discard">Discard your changes?</h2>
-      <p>
-        Keys has changes that are not saved. They are lost if you {question.action === "log in" ? "log in as somebody else" : "log out"}.
-      </p>
-      <form method="dialog" class="row">
-        <button type="submit">Keep my changes</button>
-        <button type="button" class="hot" onClick={question.proceed}>
-          Discard and {question.action}
-        </button>
-      </form>
-    </dialog>
   );
 }

@@ -1,7 +1,7 @@
 /** The choice of the next coordinator. */
 import type { JSX } from "preact";
 import type { Member } from "../../../src/api/gen/admin_pb.ts";
-import { Question } from "./question.tsx";
+import { Question } from "../../parts/question.tsx";
 
 type Props = {
   readonly successors: readonly Member[];

@@ -1,7 +1,7 @@
 /** A question before a change. As a modal dialog, it closes on Escape, and gives the focus back to the button that opened it. */
 import type { ComponentChildren, JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { onceOnly } from "../../parts/once-only.ts";
+import { onceOnly } from "./once-only.ts";
 
 export type Answer = { readonly label: string; readonly isHarmful?: boolean; readonly act: () => void };
 
@@ -31,7 +31,7 @@ export function Question({ title, children, answers, refusal, onClose }: Props):
     act();
   };
   return (
-    <dialog ref={dialog} aria-labelledby="question" onCancel={close}>
+    <dialog ref={dialog} class="ask" aria-labelledby="question" onCancel={close}>
       <h2 id="question">{title}</h2>
       {children}
       <div class="row">
