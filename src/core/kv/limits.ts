@@ -4,6 +4,8 @@
  * server never belong here.
  */
 
+import { KEY_OVERHEAD_BYTES } from "../../base/quota-share.ts";
+
 const KIB = 1024;
 const MIB = 1024 * KIB;
 const GIB = 1024 * MIB;
@@ -35,7 +37,7 @@ export const CACHED_REPLY_BYTES_MAX = 64 * MIB;
 /** The quota of a store whose quota was never set, in replicated bytes. */
 export const QUOTA_BYTES_DEFAULT = 2 * GIB;
 /** The replicated bytes charged for one version beyond its key and value: roughly its cost in memory. */
-export const VERSION_OVERHEAD_BYTES = 96;
+export const VERSION_OVERHEAD_BYTES = KEY_OVERHEAD_BYTES;
 
 /** The most quotas of prefixes, and the longest prefix of one. Together they bound the memory, and the depth of nesting. */
 export const PREFIX_QUOTAS_MAX = 16_384;
