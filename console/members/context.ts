@@ -16,3 +16,8 @@ export function useMembers(): Members {
 export function useCluster(): Cluster | undefined {
   return useContext(ClusterContext);
 }
+
+/** The last revision that some server has lost to a compaction; 0 before the first. */
+export function useCompacted(): number {
+  return Math.max(0, ...(useCluster()?.rows ?? []).map(({ status }) => Number(status?.compactedRevision ?? 0)));
+}

@@ -41,6 +41,9 @@ async function poll<T>(pace: Pace<T>, { signal, ask, tell }: Poll<T>): Promise<v
       tell(next);
     }
     const everyMs = typeof pace === "number" ? pace : pace("value" in next ? next.value : undefined);
+    if (everyMs === Number.POSITIVE_INFINITY) {
+      return;
+    }
     await pause(begun + everyMs - performance.now());
     await visible();
   }

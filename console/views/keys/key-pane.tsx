@@ -4,7 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import { Keyspace } from "../../../src/api/gen/keyspace_pb.ts";
 import { utf8Decode } from "../../../src/base/utf8.ts";
 import { isDenied } from "../../members/call-error.ts";
-import { useCluster, useMembers } from "../../members/context.ts";
+import { useCompacted, useMembers } from "../../members/context.ts";
 import { useRights } from "../../members/rights.ts";
 import { countText, sizeText } from "../../parts/format.ts";
 import { bytesOf, foldersOf, type KeyName, ROOT, textOf } from "../../parts/key-name.ts";
@@ -82,7 +82,7 @@ function useKeyLog(name: KeyName): { readonly log: KeyLog | undefined; readonly 
   const [error, setError] = useState<unknown>(undefined);
   /** Counts failed loads of older versions. Each begins anew, so that the error is shown just as long as it lasts. */
   const [failures, setFailures] = useState(0);
-  const compacted = Math.max(0, ...(useCluster()?.rows ?? []).map(({ status }) => Number(status?.compactedRevision ?? 0)));
+  const compacted = useCompacted();
   useEffect(() => {
     const stopped = new AbortController();
     void followKey(members, name, { signal: stopped.signal, change: setLog, fail: setError });
