@@ -1,9 +1,9 @@
 /** Shows the page, or the login form from the moment that the servers want one. It must never leave one user's data for the next. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import type { Notice } from "../members/end-token.ts";
 import { usePoll } from "../members/poll.ts";
 import { storedLogin } from "../members/token.ts";
+import { Banner } from "../parts/banner.tsx";
 import { Question } from "../parts/question.tsx";
 import { Login } from "./login.tsx";
 import { LogoutContext } from "./logout.tsx";
@@ -21,7 +21,13 @@ export function Gate({ tab }: { readonly tab: TabLogin }): JSX.Element {
   usePoll(CHECK_EVERY_MS, () => tab.check(), token);
   return (
     <LogoutContext.Provider value={(cluster) => tab.logOut(cluster)}>
-      <div role="status">{notice !== undefined && <Banner notice={notice} onDismiss={() => tab.update({ notice: undefined })} />}</div>
+      <div role="status">
+        {notice !== undefined && (
+          <Banner isHot={notice.isHot} onDismiss={() => tab.update({ notice: undefined })}>
+            {withCommands(notice.text)}
+          </Banner>
+        )}
+      </div>
       {needsLogin ? (
         <Login members={members} earlier={storedLogin().user} onLogin={(login) => tab.logIn(login)} />
       ) : (
@@ -45,15 +51,6 @@ export function Gate({ tab }: { readonly tab: TabLogin }): JSX.Element {
 }
 
 /** What stands between backticks is a command. */
-function Banner({ notice, onDismiss }: { readonly notice: Notice; readonly onDismiss: () => void }): JSX.Element {
-  return (
-    <div class="wrap banner">
-      <p class={notice.isHot ? "note hot" : "note"}>
-        {notice.text.split("`").map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>))}
-      </p>
-      <button type="button" onClick={onDismiss}>
-        Dismiss
-      </button>
-    </div>
-  );
+function withCommands(text: string): ReadonlyArray<string | JSX.Element> {
+  return text.split("`").map((part, index) => (index % 2 === 0 ? part : <code key={index}>{part}</code>));
 }

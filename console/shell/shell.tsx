@@ -5,6 +5,7 @@ import { ClusterContext, MembersContext } from "../members/context.ts";
 import type { Members } from "../members/members.ts";
 import { usePoll } from "../members/poll.ts";
 import { Old } from "../parts/old.tsx";
+import { StoppedJobs } from "../views/keys/folder/stopped.tsx";
 import { VIEWS } from "../views/views.ts";
 import { Header } from "./header.tsx";
 import { Help } from "./help.tsx";
@@ -43,6 +44,7 @@ export function Shell({ members }: { readonly members: Members }): JSX.Element {
           Skip to the content
         </button>
         <Header views={linked} shown={view?.id ?? ""} onHelp={() => help.current?.showModal()} />
+        <StoppedJobs />
         <main ref={main} tabIndex={-1}>
           <Old error={error} />
           {view !== undefined && <view.Component key={view.id} argument={route.argument} />}

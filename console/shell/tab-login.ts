@@ -10,6 +10,7 @@ import { Identity } from "../members/identity.ts";
 import type { Cluster, Members } from "../members/members.ts";
 import { isConsoleToken, isLoggedOut, type Login, markLoggedOut, storedLogin, storeLogin, takeToken, VISITOR } from "../members/token.ts";
 import { dropDrafts, hasUnsaved } from "../views/keys/drafts.ts";
+import { saveJobs } from "../views/keys/folder/jobs.ts";
 
 /** Whether unsaved text may be dropped, so that `action` can be done. */
 export type Question = { readonly action: "log in" | "log out"; readonly proceed: () => void };
@@ -61,11 +62,15 @@ export class TabLogin {
   }
 
   logIn(login: Login): void {
+    const earlier = storedLogin().user;
     const proceed = (): void => {
+      if (earlier !== "" && login.user !== "" && login.user !== earlier) {
+        history.replaceState(null, "", "#"); // the address may name a key of the earlier user
+      }
       storeLogin(login);
       this.resume();
     };
-    login.user === storedLogin().user ? proceed() : this.dropDraftsTo("log in", proceed);
+    login.user === earlier ? proceed() : this.dropDraftsTo("log in", proceed);
   }
 
   /** The tab is logged out at once, whatever the servers answer. */
@@ -129,6 +134,7 @@ export class TabLogin {
   private resume(notice?: Notice): void {
     const { user, token } = storedLogin();
     this.members.identity = token === "" ? new Identity("") : new Identity(token, user);
+    saveJobs();
     this.update({ needsLogin: false, notice, question: undefined });
   }
 

@@ -1,53 +1,17 @@
 // Only in a full run.
-/** A folder is deleted and brought back in a browser, beside a second client. Interruptions are placed by holding a transaction. */
+/** A folder is deleted and brought back in a browser, beside a second client. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
-import type { Page, Route } from "playwright-core";
 import { synod } from "../../support/processes.ts";
-import { until } from "../../support/wait.ts";
 import { checkLooks, LACKS_BROWSER } from "./browser.ts";
+import { agree, folder, hold, LANES, numbered, release, says, shows } from "./folder-page.ts";
 import { becomes, button, focusOf, type Other, type Scene, withScenes } from "./keys-page.ts";
-
-const TXN = "**/v3/kv/txn";
-/** The page has this many transactions of 128 keys under way. */
-const LANES = 3;
-
-const numbered = (prefix: string, count: number): readonly string[] =>
-  Array.from({ length: count }, (_, at) => prefix + String(at).padStart(4, "0"));
-const says = (page: Page, text: string | RegExp): Promise<void> => page.locator(".folder").getByText(text).waitFor();
-const shows = (page: Page, count: string): Promise<void> => becomes(() => page.locator(".folder .facts b").textContent(), count);
-
-/** A folder of `count` keys, which the second client has deleted if asked. */
-function folder(name: string, count: number, state: "full" | "deleted") {
-  const before = async (other: Other): Promise<void> => {
-    await other.putAll(numbered(`${name}/`, count));
-    await (state === "deleted" && other.deletePrefix(`${name}/`));
-  };
-  return { view: `keys=${name}%2F`, before };
-}
-
-/** Lets `passed` transactions of the page through, and holds the next `count` before they reach a server. */
-async function hold(page: Page, passed: number, count = LANES): Promise<() => Promise<readonly Route[]>> {
-  let seen = 0;
-  const held: Route[] = [];
-  await page.route(TXN, (route) => {
-    const isHeld = route.request().method() === "POST" && ++seen > passed && held.length < count;
-    return isHeld ? held.push(route) : route.continue();
-  });
-  return () => until("held transactions", () => (held.length === count ? held : null));
-}
-
-const release = (routes: readonly Route[]): Promise<unknown> => Promise.all(routes.map((route) => route.continue()));
-
-async function agree(page: Page, opener: string, answer: string): Promise<void> {
-  await button(page, opener).click();
-  await button(page, answer).click();
-}
 
 async function asksByKeyboard({ page, other }: Scene): Promise<void> {
   await shows(page, "0 keys");
   await button(page, "Bring back …").click();
-  await says(page, /^Nothing to bring back: since the last compaction, up to revision \d+, no key/);
+  await says(page, /^The history since the last compaction has no deletion here/);
+  await button(page, "Cancel").click();
   await other.putAll(numbered("ask/", 200));
   await shows(page, "200 keys");
   await button(page, "Delete folder …").focus();
@@ -63,7 +27,7 @@ async function asksByKeyboard({ page, other }: Scene): Promise<void> {
   await shows(page, "200 keys");
   await page.keyboard.press("Enter");
   await says(page, "Delete 200 keys?");
-  await page.keyboard.press("Tab");
+  await page.keyboard.press("Shift+Tab");
   await page.keyboard.press("Enter");
   await says(page, /Deleted 200 keys at revision \d+\.$/);
   equal(await focusOf(page), "Bring back …");
@@ -111,6 +75,7 @@ async function keepsLaterWrites({ page, other }: Scene): Promise<void> {
   await other.put("later/0001", "theirs");
   await other.put("later/0002", "theirs").then(() => other.delete("later/0002"));
   await button(page, "Bring back …").click();
+  await page.getByLabel("Deleted:").selectOption({ index: 1 });
   await says(page, "2 keys left alone, written since");
   await checkLooks(page);
   await other.put("later/0003", "theirs");
@@ -142,13 +107,13 @@ async function stopsAndGoesOn({ page, other }: Scene): Promise<void> {
   equal(await focusOf(page), "Stop");
   await page.keyboard.press("Enter");
   await release(routes);
-  await says(page, "Stopped.");
+  await page.getByText("stopped after at least 768 of 1,000 keys").waitFor();
   await shows(page, "768 keys");
   await checkLooks(page);
   await other.put("stop/0999", "theirs");
   await other.delete("stop/0000");
-  await button(page, "Go on").click();
-  await says(page, "Brought back 999 keys.");
+  await agree(page, "Go on …", "Bring back 231 keys");
+  await says(page, "Brought back 231 keys.");
   deepEqual([await other.get("stop/0000"), await other.get("stop/0998"), await other.get("stop/0999")], [undefined, "v", "theirs"]);
 }
 
@@ -160,7 +125,7 @@ async function goesOnAfterReload({ page, other }: Scene): Promise<void> {
   await Promise.all([page.reload(), asked]);
   await other.put("reload/0999", "theirs");
   await other.delete("reload/0000");
-  await agree(page, "Bring back …", "Bring back 615 keys");
+  await agree(page, "Go on …", "Bring back 615 keys");
   await shows(page, "999 keys");
   deepEqual([await other.get("reload/0000"), await other.get("reload/0999")], [undefined, "theirs"]);
 }
@@ -185,10 +150,13 @@ async function choosesDeletion({ page, other }: Scene): Promise<void> {
   await other.deletePrefix("some/b/");
   await other.delete("some/c").then(() => other.delete("some/d"));
   await button(page, "Bring back …").click();
-  await says(page, "Bring back 4 keys?");
+  await says(page, "Bring back 1 key?");
   const offers = await page.locator(".ask option").allTextContents();
-  match(offers.join("; "), /^4 keys at revision \d+; 3 keys at revision \d+; 2 keys, one by one; 1 key at revision \d+$/);
-  await page.getByLabel("Deleted:").selectOption({ index: 2 });
+  match(
+    offers.join("; "),
+    /^2 keys, one by one, up to revision \d+; 1 key at revision \d+; 4 keys at revision \d+; 3 keys at revision \d+$/,
+  );
+  await page.getByLabel("Deleted:").selectOption({ index: 0 });
   await button(page, "Bring back 2 keys").click();
   await shows(page, "2 keys");
   deepEqual([await other.get("some/c"), await other.get("some/b/0000")], ["v", undefined]);
@@ -212,9 +180,8 @@ async function comesTooLate({ page, other }: Scene): Promise<void> {
   await says(page, "Bring back 3 keys?");
   await other.put("tick");
   await other.ask("kv/compaction", { revision: await other.put("tick") });
-  await button(page, "Bring back 3 keys").click();
-  await says(page, /^It cannot go on: the history was compacted\. .* synod archive revert/);
-  deepEqual(await page.locator(".ask button").allTextContents(), ["Close"]);
+  await says(page, "The history was compacted after this preview.");
+  deepEqual(await page.locator(".ask button").allTextContents(), ["Cancel"]);
 }
 
 async function carriesLargeValues({ page, other }: Scene): Promise<void> {

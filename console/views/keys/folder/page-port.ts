@@ -24,6 +24,7 @@ import {
   type WatchRequest,
 } from "../../../../src/revert/port.ts";
 import { CallError, CODE, hasServerCode } from "../../../members/call-error.ts";
+import type { Identity } from "../../../members/identity.ts";
 import type { Members } from "../../../members/members.ts";
 import { afterRunning } from "../../../members/patience.ts";
 import { pause } from "../../../members/poll.ts";
@@ -45,10 +46,13 @@ export class PagePort implements StorePort {
   private readonly members: Members;
   /** Ends the reads and watches. */
   private readonly closing: AbortSignal;
+  /** Nothing is written under another login. */
+  private readonly identity: Identity;
 
   constructor(members: Members, closing: AbortSignal) {
     this.members = members;
     this.closing = closing;
+    this.identity = members.identity;
   }
 
   async *range(span: Span, { revision = 0, keysOnly = false }: RangeOptions): AsyncGenerator<Page, void> {
@@ -70,6 +74,9 @@ export class PagePort implements StorePort {
   async txn(txn: Txn, stop: Stop): Promise<TxnAnswer> {
     const request = requestOf(txn);
     for (const endsAt = performance.now() + RETRY_MS_MAX; ; await pause(RETRY_EVERY_MS)) {
+      if (this.members.identity !== this.identity) {
+        throw new Error("the login has ended");
+      }
       try {
         // `read` tries the other servers too, which the guards make safe.
         const { header, succeeded, responses } = await this.members.read(KV.method.txn, request, { timeoutMs: CALL_MS });
