@@ -22,7 +22,8 @@ export const LAUNCH = { executablePath: CHROMIUM ?? "", args: getuid?.() === 0 ?
 
 /** The token that follows the # in the address that `synod console` prints. */
 export async function tokenOf(cluster: Cluster): Promise<string> {
-  return makeToken(secretOf(Buffer.from(SECRET, "hex")), (await cluster.statusOf(0)).clusterId, Date.now() + TOKEN_MS);
+  const { clusterId } = await cluster.statusOf(cluster.servers.find(({ running }) => running)?.index ?? 0);
+  return makeToken(secretOf(Buffer.from(SECRET, "hex")), clusterId, Date.now() + TOKEN_MS);
 }
 
 const COMPLAINTS_SHOWN = 5;

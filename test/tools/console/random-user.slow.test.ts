@@ -1,18 +1,24 @@
 // Only in a full run.
 /**
- * A seeded user clicks and types at random, while keys change and servers die, return and join. After each step the page agrees with the
- * API, shows no internal error, and has its focus on a control. The seed fixes the draws, but not what is on the page at that moment.
+ * A seeded user clicks and types at random, while keys change and servers die, return, leave and join, also on the
+ * addresses of removed ones. He logs out and reloads amid long work. After each step the page agrees with the API, shows no internal
+ * error, and has its focus on a control. The seed fixes the draws, but not what is on the page at that moment.
  */
-import { deepEqual, doesNotMatch, equal, ok } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
+import { rmSync } from "node:fs";
 import { test } from "node:test";
 import type { Locator, Page } from "playwright-core";
+import type { Member } from "../../../src/api/gen/admin_pb.ts";
 import { membersOf } from "../../../src/api/operator/members.ts";
 import { nextChance, nextInt, seedPrng } from "../../../src/base/prng.ts";
 import { SEED } from "../../../src/base/testing/run-settings.ts";
 import type { Client } from "../../../src/client/index.ts";
 import type { Cluster } from "../../support/cluster.ts";
-import { until } from "../../support/wait.ts";
+import { synod } from "../../support/processes.ts";
+import { eachOf, until } from "../../support/wait.ts";
 import { LACKS_BROWSER, tokenOf, typeInto, withConsole } from "./browser.ts";
+import { agree, hold, LANES, numbered, says, TXN } from "./folder-page.ts";
+import { button } from "./keys-page.ts";
 
 const STEPS = 250;
 const FOUNDERS = 3;
@@ -22,6 +28,8 @@ const HEIGHT = 1600;
 const AGREES_MS = 30_000;
 /** A control may go between the choice and the click, as it does for a person. */
 const CLICK_MS = 2000;
+/** The folder of the long work. It takes eight transactions to bring it back. */
+const [BULK, BULK_KEYS, TXN_KEYS] = ["~/", 1000, 128];
 const NAMES = ["a", "app", "app/colour", "app/db/host", "app/db/port", "app/my key", "b/1", "b/2", "zebra", "<b>/Äpfel"];
 const TEXTS = ["app", "a", "my k", "b/", "äp", "app/new", "x", "<i>", "1"];
 const KEYS = [
@@ -52,11 +60,12 @@ class World {
   readonly page: Page;
   readonly cluster: Cluster;
   readonly other: Client;
-  started = FOUNDERS;
   /** The server that is killed, and will return. */
   down: number | undefined;
-  /** How often each comparison had something to compare, and how often the members changed. */
-  readonly seen = { tree: 0, search: 0, value: 0, members: 0, joins: 0, kills: 0 };
+  /** How often each comparison had something to compare, and how often each rare step was taken. */
+  readonly seen = { tree: 0, search: 0, value: 0, members: 0, joins: 0, kills: 0, removals: 0, reuses: 0, logouts: 0, reloads: 0 };
+  /** The id that each client address had first. */
+  readonly firstIds = new Map<string, bigint>();
 
   constructor(page: Page, cluster: Cluster) {
     this.page = page;
@@ -64,13 +73,18 @@ class World {
     this.other = cluster.client();
   }
 
-  /** The client addresses of the members, as the coordinator has them. */
-  members(): Promise<string[]> {
+  /** The members, as the coordinator has them. */
+  roster(): Promise<readonly Member[]> {
     return until("a coordinator", async () => {
       const statuses = await Promise.all(this.cluster.servers.filter(({ running }) => running).map((server) => server.status()));
       const view = statuses.find((status) => status?.role === "coordinator" && status.blocked === "");
-      return view ? membersOf(view).map(({ clientAddress }) => clientAddress) : null;
+      return view ? membersOf(view) : null;
     });
+  }
+
+  /** Their client addresses. */
+  async members(): Promise<string[]> {
+    return (await this.roster()).map(({ clientAddress }) => clientAddress);
   }
 
   /** The controls that a person can reach: while a dialog is open, only its own. */
@@ -138,7 +152,7 @@ const ACTIONS: ReadonlyArray<readonly [weight: number, act: (world: World) => Pr
   [
     8,
     async ({ page }) => {
-      const view = pick(["keys", `keys=${encodeURIComponent(pick(NAMES) ?? "")}`, `keys=${pick(["app", "b"])}%2F`, "members"]);
+      const view = pick(["keys", `keys=${encodeURIComponent(pick(NAMES) ?? "")}`, `keys=${pick(["app", "b"])}%2F`, "members", "cluster"]);
       await page.evaluate(`location.hash = "#${view}"`);
       return `go to ${view}`;
     },
@@ -155,7 +169,8 @@ const ACTIONS: ReadonlyArray<readonly [weight: number, act: (world: World) => Pr
       return `${kind} ${key}`;
     },
   ],
-  [4, changeMembers],
+  [5, changeMembers],
+  [2, interruptWork],
 ];
 
 /** For where the user, and not the page, has taken the focus from the controls. */
@@ -187,16 +202,30 @@ async function changeMembers(world: World): Promise<string> {
     return `start ${down}`;
   }
   const running = cluster.servers.filter((server) => members.includes(server.clientAddress));
-  if (world.started < SERVERS && seen.joins <= seen.kills) {
-    const joiner = cluster.server(world.started++);
-    joiner.start(
+  const [outsider] = cluster.servers.filter((server) => !running.includes(server));
+  const kind = (["joins", "removals", "kills"] as const).reduce((rarest, one) => (seen[one] < seen[rarest] ? one : rarest));
+  if (kind !== "kills" && outsider !== undefined && (kind === "joins" || members.length === FOUNDERS)) {
+    // The first outsider is a removed server if there is one.
+    await outsider.kill();
+    rmSync(outsider.dataDir, { recursive: true, force: true });
+    outsider.start(
       {},
       running.map(({ paxosAddress }) => paxosAddress),
     );
-    await until("the join", async () => (await world.members()).includes(joiner.clientAddress) || null);
-    await cluster.awaitStatus(joiner.index, "a coordinator", ({ coordinator }) => coordinator !== "");
+    await until("the join", async () => (await world.members()).includes(outsider.clientAddress) || null);
+    await cluster.awaitStatus(outsider.index, "a coordinator", ({ coordinator }) => coordinator !== "");
     seen.joins++;
-    return `join ${joiner.index}`;
+    return `join ${outsider.index}`;
+  }
+  if (kind !== "kills") {
+    const leaver = pick(await world.roster());
+    const endpoints = running.map(({ clientAddress }) => clientAddress).join();
+    await until("the removal", async () => {
+      await synod(["member", "remove", `${leaver?.replicaId}`, "--endpoints", endpoints]);
+      return !(await world.members()).includes(leaver?.clientAddress ?? "") || null;
+    });
+    seen.removals++;
+    return `remove ${leaver?.clientAddress}`;
   }
   await until(
     "three voters",
@@ -206,6 +235,68 @@ async function changeMembers(world: World): Promise<string> {
   await cluster.server(world.down).kill();
   seen.kills++;
   return `kill ${world.down}`;
+}
+
+/** Logs out or reloads while a folder is deleted or brought back. Then the work has ended, or the page says so and leads to its end. */
+async function interruptWork(world: World): Promise<string> {
+  const { page, other, seen } = world;
+  const isDeleting = nextChance(prng, 0.25);
+  const passed = isDeleting ? 0 : nextInt(prng, 0, 6);
+  const isHomeUp = world.down === undefined || world.cluster.server(world.down).clientAddress !== new URL(page.url()).host;
+  const way = isHomeUp && seen.reloads <= seen.logouts ? "reloads" : "logouts";
+  const count = async (): Promise<number> => (await other.list({ prefix: BULK }).toArray()).length;
+  await eachOf(numbered(BULK, BULK_KEYS), TXN_KEYS, async (key) => void (await other.put(key, "v")));
+  await (isDeleting || other.deleteRange({ prefix: BULK }));
+  await page.keyboard.press("Escape");
+  await page.evaluate(`location.hash = "#keys=${encodeURIComponent(BULK)}"`);
+  const held = await hold(page, passed, isDeleting ? 1 : LANES);
+  await agree(page, isDeleting ? "Delete folder …" : "Bring back …", isDeleting ? "Delete 1,000 keys" : "Bring back 1,000 keys");
+  const routes = await held();
+  // The held transactions arrive, or are lost. The page gets no answer to them.
+  const arrived = routes.filter(() => nextChance(prng, 0.5));
+  await Promise.all(arrived.map((route) => route.fetch()));
+  await (way === "reloads" ? page.reload() : logOutAndIn(world));
+  await Promise.all(routes.map((route) => route.abort().catch(() => {})));
+  await page.unroute(TXN);
+  const note = await page.locator(".unfinished p", { hasText: BULK }).innerText();
+  const stored = await count();
+  await page.locator(".unfinished").getByRole("link", { name: BULK }).click();
+  if (isDeleting) {
+    match(note, /^Deleting 1,000 keys of .* was not confirmed/);
+    equal(stored, arrived.length > 0 ? 0 : BULK_KEYS);
+    await page.locator(".unfinished .banner", { hasText: BULK }).getByRole("button").click();
+  } else {
+    ok(Number(/stopped after at least (\d+) of 1,000 keys/.exec(note)?.[1]) <= stored, `${note}, with ${stored} keys stored`);
+    ok(stored <= (passed + arrived.length) * TXN_KEYS, `the writing went on, to ${stored} keys`);
+    const missing = `${(BULK_KEYS - stored).toLocaleString("en")} keys`;
+    await (stored === BULK_KEYS ? agreeToNothing(page) : agree(page, "Go on …", `Bring back ${missing}`));
+    await (stored === BULK_KEYS || says(page, `Brought back ${missing}.`));
+    equal(await count(), BULK_KEYS);
+  }
+  await page.locator(".unfinished p", { hasText: BULK }).waitFor({ state: "detached" });
+  // The comparisons need a tree that fits the page, so the folder must not come back.
+  await other.deleteRange({ prefix: BULK });
+  const revision = await other.put("zebra", "z");
+  equal((await synod(["compaction", `${revision}`, "--endpoints", (await world.members()).join()])).status, 0);
+  await page.getByRole("link", { name: "Keys", exact: true }).click();
+  seen[way]++;
+  return `${way} amid ${isDeleting ? "a deletion" : "a restore"}, after ${passed} + ${arrived.length} transactions`;
+}
+
+async function agreeToNothing(page: Page): Promise<void> {
+  await button(page, "Go on …").click();
+  await says(page, "Nothing to bring back.");
+  await button(page, "Cancel").click();
+}
+
+async function logOutAndIn({ page, cluster }: World): Promise<void> {
+  const [discard, loggedOut] = [button(page, "Discard and log out"), page.getByText(/^You are logged out/)];
+  await button(page, /^Log out/).click();
+  await discard.or(loggedOut).first().waitFor();
+  await ((await discard.isVisible()) && discard.click());
+  await loggedOut.waitFor();
+  equal(await page.locator(".unfinished p").count(), 0);
+  await page.evaluate(`location.hash = "#token=${await tokenOf(cluster)}"`);
 }
 
 /** All that the checks need, read at one moment. */
@@ -223,7 +314,9 @@ const SNAPSHOT = `(() => {
     keys: rows.filter((row) => row.ariaExpanded === null).map((row) => nameOf(row) + " at " + row.cells[1].textContent.replaceAll(",", "")),
     path: document.querySelector("h2.path")?.textContent,
     value: document.querySelector('.pane [aria-pressed=true]')?.textContent === "Text" ? document.querySelector("pre.value").textContent : undefined,
-    members: document.querySelector("nav [aria-current]").textContent === "Members" ? all("main tbody .server").map((one) => one.textContent) : undefined,
+    members: /^(Members|Cluster)$/.test(document.querySelector("nav [aria-current]").textContent)
+      ? all("main tbody .server").map((one) => one.querySelector(".strong").textContent + " " + one.querySelector("small").textContent)
+      : undefined,
   };
 })()`;
 
@@ -262,7 +355,9 @@ async function compare(world: World): Promise<void> {
     seen.value++;
   }
   if (members !== undefined) {
-    deepEqual(members.map((text) => /127\.0\.0\.1:\d+/.exec(text)?.[0]).sort(), (await world.members()).sort());
+    const roster = await world.roster();
+    deepEqual(members.toSorted(), roster.map(({ replicaId, clientAddress }) => `Server ${replicaId} ${clientAddress}`).sort());
+    seen.reuses += Number(roster.some(({ replicaId, clientAddress }) => replicaId !== (world.firstIds.get(clientAddress) ?? replicaId)));
     seen.members++;
   }
 }
@@ -281,6 +376,9 @@ test(`a random user takes ${STEPS} steps`, { skip: LACKS_BROWSER }, (t) =>
         ok(steps.length < 4 * STEPS, `something never happened: ${JSON.stringify(seen)}`);
         for (const server of cluster.servers) {
           server.mayEnd(true); // the user may remove it
+        }
+        for (const { replicaId, clientAddress } of await world.roster()) {
+          world.firstIds.getOrInsert(clientAddress, replicaId);
         }
         steps.push((await pick(weighted)?.(world)) ?? "");
         await leaveRemovedHome(world);
