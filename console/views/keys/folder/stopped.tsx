@@ -35,7 +35,7 @@ function Stopped(job: Job): JSX.Element {
     <>
       Bringing back {folder} stopped after at least {countText(done)} of {counted(keys, "key")}.{" "}
       {canGoOn(job, compacted)
-        ? `To finish, open it and bring back the rest of revision ${countText(deletion.revision)}.`
+        ? `To finish, open it and bring back what was deleted at revision ${countText(deletion.revision)}.`
         : "The history was compacted since. If you have an archive, use synod archive revert."}
     </>
   );
