@@ -252,14 +252,17 @@ async function interruptWork(world: World): Promise<string> {
   const held = await hold(page, passed, isDeleting ? 1 : LANES);
   await agree(page, isDeleting ? "Delete folder …" : "Bring back …", isDeleting ? "Delete 1,000 keys" : "Bring back 1,000 keys");
   const routes = await held();
+  let isCutOff = true; // on a busy machine the page repeats them meanwhile
+  await page.route(TXN, (route) => (isCutOff ? route.abort() : route.continue()));
   // The held transactions arrive, or are lost. The page gets no answer to them.
   const arrived = routes.filter(() => nextChance(prng, 0.5));
   await Promise.all(arrived.map((route) => route.fetch()));
   await (way === "reloads" ? page.reload() : logOutAndIn(world));
+  isCutOff = false;
   await Promise.all(routes.map((route) => route.abort().catch(() => {})));
-  await page.unroute(TXN);
   const note = await page.locator(".unfinished p", { hasText: BULK }).innerText();
   const stored = await count();
+  await page.unroute(TXN);
   await page.locator(".unfinished").getByRole("link", { name: BULK }).click();
   if (isDeleting) {
     match(note, /^Deleting 1,000 keys of .* was not confirmed/);
