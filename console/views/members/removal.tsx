@@ -3,8 +3,8 @@ import type { JSX } from "preact";
 import type { Member, StatusResponse } from "../../../src/api/gen/admin_pb.ts";
 import { removalLines, removalObstacle } from "../../../src/api/operator/removal.ts";
 import { useCluster, useMembers } from "../../members/context.ts";
-import { moveTo } from "../../shell/new-home.tsx";
 import { Question } from "../../parts/question.tsx";
+import { moveTo } from "../../shell/new-home.tsx";
 
 type Props = {
   readonly view: StatusResponse;
