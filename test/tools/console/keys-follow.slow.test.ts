@@ -30,7 +30,7 @@ test("the first use of Keys", { skip: LACKS_BROWSER }, (t) =>
       { before: (other) => other.putAll(["my key", "mykey"]) },
       async ({ page, other }) => {
         await typeInto(page.getByRole("searchbox"), "my ");
-        await page.getByText(/^2 keys found/).waitFor(); // the page is drawn while the text ends in a space
+        await page.getByText("1 key found.").waitFor();
         await typeInto(page.getByRole("searchbox"), "key");
         await becomes(() => labelsOf(page), ["my key"]);
         await other.delete("my key");

@@ -40,12 +40,12 @@ test("a user's text stays hers", { skip: LACKS_BROWSER }, (t) =>
         });
 
       await step("a conflict that is answered after the next login does not bring it back", async (page) => {
-        await put("blue");
         await button(page, "Review change").click();
         const network = new EventEmitter();
         const delivery = once(network, "deliver");
         await page.route("**/v3/kv/txn", (route) => delivery.then(() => route.continue()));
         await button(page, "Save").click();
+        await put("blue");
         await page.goto(link);
         await button(page, "Discard and log in").click();
         await button(page, "Edit").waitFor();
