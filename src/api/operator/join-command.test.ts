@@ -6,12 +6,16 @@ import { type StatusResponse, StatusResponseSchema } from "../gen/admin_pb.ts";
 import { differingSettings } from "./differences.ts";
 import { joinCommand, withAllRestrictions } from "./join-command.ts";
 
-test("a cluster on one machine gets the next ports there, and its quorum policy", () => {
+test("a cluster on one machine gets the next ports there, a directory that no server has had, and its quorum policy", () => {
   const at = (index: number) => ({ paxosAddress: `127.0.0.1:${9000 + index}`, clientAddress: `127.0.0.1:${8000 + index}` });
   const members = [0, 1].map((index) => ({ ...at(index), kind: "voter", live: index === 0 }));
   equal(
-    joinCommand(create(StatusResponseSchema, { ...at(0), members, quorum: "majority" }), undefined, false),
-    "synod server --join 127.0.0.1:9000 --my-paxos 127.0.0.1:9002 --my-addr 127.0.0.1:8002 --quorum majority",
+    joinCommand(
+      create(StatusResponseSchema, { ...at(0), members, quorum: "majority", clusterId: "c1", configuration: { epoch: 7n } }),
+      undefined,
+      false,
+    ),
+    "synod server --join 127.0.0.1:9000 --my-paxos 127.0.0.1:9002 --my-addr 127.0.0.1:8002 --data-dir synod-data/joined_c1_7 --quorum majority",
   );
 });
 

@@ -27,7 +27,8 @@ export function joinCommand(view: StatusResponse, address: string | undefined, s
   // Members that serve only their own machines may have no other protection.
   const isForOwnMachine = isLoopback(splitAddress(view.clientAddress).host) && !isLocal(view);
   const client = clientAddressBeside(isForOwnMachine ? `127.0.0.1:${portOf(paxos)}` : paxos, portsApart);
-  return `synod server --join ${join.join(",")} --my-paxos ${paxos} --my-addr ${client}${quorum}${observer}${accessFlags(view)}`;
+  const directory = address === undefined && isLocal(view) ? ` --data-dir ${newDirectory(view)}` : "";
+  return `synod server --join ${join.join(",")} --my-paxos ${paxos} --my-addr ${client}${directory}${quorum}${observer}${accessFlags(view)}`;
 }
 
 /** What the operator must add to `joinCommand`, in sentences. */
@@ -69,6 +70,11 @@ function nextAddress({ members, paxosAddress }: StatusResponse, portsApart: numb
     port++;
   }
   return `${paxosAddress.slice(0, paxosAddress.lastIndexOf(":"))}:${port}`;
+}
+
+/** The default directory is named after the address, which a removed server may have had, or one of an earlier cluster. */
+function newDirectory({ clusterId, configuration }: StatusResponse): string {
+  return `synod-data/joined_${clusterId}_${configuration?.epoch ?? 0}`;
 }
 
 function portOf(address: string): number {
