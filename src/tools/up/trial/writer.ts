@@ -4,6 +4,7 @@
  */
 
 import { setTimeout as delay } from "node:timers/promises";
+import { present } from "../../../base/assert.ts";
 import { MICROS_A_MILLI } from "../../../base/time.ts";
 import { utf8Decode, utf8Encode } from "../../../base/utf8.ts";
 import type { Connection } from "../../../client/calls/connection.ts";
@@ -45,8 +46,8 @@ export class Writer {
   slowestMs = 0;
   private readonly options: WriterOptions;
   private readonly servers: readonly Connection[];
-  /** In the order in which they are asked. A server that fails moves to the end. */
-  private readonly order: Connection[];
+  /** The servers whose last call failed, the oldest failure first. The client waits for them only if no other is left. */
+  private readonly failed = new Set<Connection>();
   /** Later keys sort after earlier ones, across runs too, so a delayed delete cannot hit newer keys. */
   private readonly run = `${KEY_PREFIX}${Date.now()}/`;
   private count = 0;
@@ -54,7 +55,6 @@ export class Writer {
   constructor(options: WriterOptions) {
     this.options = options;
     this.servers = options.servers;
-    this.order = [...this.servers];
   }
 
   /** Writes as long as it is wanted. */
@@ -65,6 +65,7 @@ export class Writer {
         await this.writeNext();
         await delay(PAUSE_MS);
       }
+      this.probeFailed();
       await this.readPiece();
       history.endPiece();
       await this.ask(KV.deleteRange, { key: utf8Encode(KEY_PREFIX), rangeEnd: utf8Encode(this.keyOf(this.count + 1)) }, 0);
@@ -100,7 +101,7 @@ export class Writer {
     await this.readBack(key);
   }
 
-  /** Reads at a different server than the one that answered the write. */
+  /** Reads at a different server than the one that answered the write, if another one works. */
   private async readBack(key: string): Promise<void> {
     const answer = await this.ask(KV.range, { key: utf8Encode(key) }, 1);
     if (answer !== undefined) {
@@ -111,13 +112,26 @@ export class Writer {
   /** Reads all keys of the piece again: a write may get lost after it was read. */
   private async readPiece(): Promise<void> {
     const range = { key: utf8Encode(this.run), rangeEnd: utf8Encode(this.keyOf(this.count + 1)) };
-    const answer = await this.ask(KV.range, range, 2);
+    const answer = await this.ask(KV.range, range, 1);
     if (answer !== undefined) {
       const found = new Map(answer.message.kvs.map(({ key, value }) => [utf8Decode(key) ?? "", value]));
       for (const key of this.options.history.keys) {
         this.noteRead(key, answer, found.get(key));
       }
     }
+  }
+
+  /** Finds the failed servers that work again, without waiting for them. */
+  private probeFailed(): void {
+    for (const server of this.failed) {
+      this.call(server, KV.range, { key: utf8Encode(KEY_PREFIX) }).catch(() => {}); // it stays in `failed`
+    }
+  }
+
+  private async call<I, O>(server: Connection, method: Method<I, O>, request: I): Promise<O> {
+    const message = await server.unary(method, method.encode(request), { endsAt: performance.now() + ATTEMPT_MS });
+    this.failed.delete(server);
+    return message;
   }
 
   private noteRead(key: string, { start, end, server }: Answer<unknown>, value: Uint8Array | undefined): void {
@@ -128,8 +142,8 @@ export class Writer {
   }
 
   /**
-   * Asks one server after another, beginning at `place`; undefined if none answers in time. `onDoubt` is called for each attempt that may
-   * have had an effect. Times are microseconds.
+   * Asks one server after another, at first the one at `place` among those that work; undefined if none answers in time. `onDoubt` is
+   * called for each attempt that may have had an effect. Times are microseconds.
    */
   private async ask<I, O>(
     method: Method<I, O>,
@@ -140,12 +154,12 @@ export class Writer {
     const from = performance.now();
     const endsAt = from + GIVE_UP_MS;
     for (let tries = 1; performance.now() < endsAt; tries++) {
-      const at = place % this.order.length;
-      const server = this.order[at] as Connection;
+      const working = this.servers.filter((one) => !this.failed.has(one));
+      const server = present(working[place] ?? [...working, ...this.failed][0], "a cluster has a server");
       const number = this.servers.indexOf(server);
       const start = performance.now() * MICROS_A_MILLI;
       try {
-        const message = await server.unary(method, method.encode(request), { endsAt: performance.now() + ATTEMPT_MS });
+        const message = await this.call(server, method, request);
         this.slowestMs = Math.max(this.slowestMs, performance.now() - from);
         return { message, start, end: performance.now() * MICROS_A_MILLI, server: number };
       } catch (error) {
@@ -158,9 +172,10 @@ export class Writer {
         if (!isPassing(error)) {
           break;
         }
-        this.order.push(...this.order.splice(at, 1));
+        this.failed.delete(server);
+        this.failed.add(server);
       }
-      if (tries % this.order.length === 0) {
+      if (tries % this.servers.length === 0) {
         await delay(ROUND_PAUSE_MS);
       }
     }
