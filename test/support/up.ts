@@ -14,6 +14,8 @@ import { until, within } from "./wait.ts";
 /** A server that stands still is left for the next after this. */
 const CALL_MS = 3000;
 
+type Variables = Readonly<Record<string, string>>;
+
 export class Up {
   /** Client addresses, by number from 0. */
   readonly endpoints: readonly string[];
@@ -25,12 +27,12 @@ export class Up {
   private readonly caller: Caller;
   private said = "";
 
-  private constructor(folder: string, endpoints: readonly string[], args: readonly string[]) {
+  private constructor(folder: string, endpoints: readonly string[], args: readonly string[], env: Variables = {}) {
     this.folder = folder;
     this.endpoints = endpoints;
     this.order = [...endpoints];
     this.caller = new Caller(endpoints, { secret: SECRET, timeoutMs: CALL_MS, dialTimeoutMs: CALL_MS });
-    this.child = spawnSynod(["up", ...args], { cwd: folder, env: serverTimeouts(endpoints.length) });
+    this.child = spawnSynod(["up", ...args], { cwd: folder, env: { ...serverTimeouts(endpoints.length), ...env } });
     for (const stream of [this.child.stdout, this.child.stderr]) {
       stream.setEncoding("utf8").on("data", (text: string) => {
         this.said += text;
@@ -39,11 +41,11 @@ export class Up {
   }
 
   /** Resolves once `count` servers follow one coordinator. */
-  static async start(count: number): Promise<Up> {
+  static async start(count: number, env: Variables = {}): Promise<Up> {
     const [port = 0] = await freePorts(2 * count);
     const folder = mkdtempSync(join(tmpdir(), "synod-up-"));
     const endpoints = Array.from({ length: count }, (_, index) => `127.0.0.1:${port + index}`);
-    return await Up.ready(new Up(folder, endpoints, [String(count), "--port", `${port}`, "--paxos-port", `${port + count}`]));
+    return await Up.ready(new Up(folder, endpoints, [String(count), "--port", `${port}`, "--paxos-port", `${port + count}`], env));
   }
 
   /** Ends it as Ctrl-C does, and runs `synod up` again on its data. */

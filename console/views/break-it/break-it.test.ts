@@ -7,7 +7,6 @@ import { choicesOf, isBroken, presetsOf } from "./presets.ts";
 
 const server = (number: number, changes: Partial<Parameters<typeof choicesOf>[0]> = {}) => ({
   number,
-  clientAddress: `127.0.0.1:${8000 + number}`,
   process: "running",
   cutOff: false,
   slowDisk: false,
@@ -23,7 +22,7 @@ test("latencies go on where the last answer ended, and begin anew after a hole",
 });
 
 test("faults that share a while without a write are one gap, the longest; a few milliseconds are not a gap", () => {
-  const cost = (gapFromMs: bigint, ms: number, isOpen = false) => ({ gapFromMs, gapUs: ms * 1000, isOpen });
+  const cost = (gapFromMs: bigint, gapMs: number, isOpen = false) => ({ gapFromMs, gapMs, isOpen });
   deepEqual(gapsOf([cost(5000n, 120), cost(1000n, 4120), cost(9000n, 3), cost(7000n, 900, true)]), [
     { fromMs: 1000, endMs: 5120, isOpen: false },
     { fromMs: 7000, endMs: 7900, isOpen: true },
@@ -63,12 +62,10 @@ test("a member that joined by hand counts, and no button hits it", () => {
   );
 });
 
-test("the script has the commands in their order, and says where the token comes from", () => {
+test("the script has the token, and the commands in their order", () => {
   const costs = [
-    { cause: "Cut off server 2", commands: ['curl -H "authorization: Bearer $TOKEN"'] },
-    { cause: "Killed server 1", commands: ["kill -KILL 7"] },
+    { cause: "Cut off server 2", command: "curl two" },
+    { cause: "Killed server 1", command: "curl one" },
   ];
-  const lines = commandsOf(costs).split("\n");
-  equal(lines[0]?.startsWith("TOKEN="), true);
-  deepEqual(lines.slice(1), ["# Killed server 1", "kill -KILL 7", "# Cut off server 2", costs[0]?.commands[0], ""]);
+  equal(commandsOf(costs, "a b"), "TOKEN='a b'\n# Killed server 1\ncurl one\n# Cut off server 2\ncurl two\n");
 });

@@ -3,14 +3,15 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type Cost, Trial } from "../../../src/api/gen/trial_pb.ts";
 import { messageOf } from "../../../src/base/errors.ts";
+import { useMembers } from "../../members/context.ts";
 import { timeOfDay } from "../../parts/format.ts";
 import { commandsOf } from "./commands.ts";
 import type { Messenger } from "./messenger.ts";
 
-const SHOWN_MAX = 8;
 const FILE = "synod-history.jsonl";
 
 export function Costs({ costs, messenger }: { readonly costs: readonly Cost[]; readonly messenger: Messenger }): JSX.Element {
+  const { token } = useMembers().identity;
   const [note, setNote] = useState("");
   const tell = (work: Promise<void>, done: string): void => {
     work.then(
@@ -27,7 +28,9 @@ export function Costs({ costs, messenger }: { readonly costs: readonly Cost[]; r
           type="button"
           class="bare small"
           disabled={costs.length === 0 || navigator.clipboard === undefined}
-          onClick={() => tell(navigator.clipboard.writeText(commandsOf(costs)), "Copied the commands that do the same by hand.")}
+          onClick={() =>
+            tell(navigator.clipboard.writeText(commandsOf(costs, token)), "Copied. The commands hold your token: keep them private.")
+          }
         >
           Copy commands
         </button>
@@ -44,9 +47,10 @@ export function Costs({ costs, messenger }: { readonly costs: readonly Cost[]; r
       </p>
       <p class="small soft">
         {costs.length === 0 ? "Faults will be listed here." : "As the test client saw it. Other clients may fare differently."}
+        {Number(costs[0]?.number) > costs.length && ` Only the last ${costs.length} faults are kept.`}
       </p>
       <ol aria-live={costs.some(({ isOpen }) => isOpen) ? "off" : "polite"}>
-        {costs.slice(0, SHOWN_MAX).map(({ number, atMs, cause, result, isOpen }) => (
+        {costs.map(({ number, atMs, cause, result, isOpen }) => (
           <li key={String(number)}>
             <span class="strong">{cause}</span> <time class="soft small">{timeOfDay(Number(atMs))}</time>
             <br />

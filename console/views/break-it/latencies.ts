@@ -3,13 +3,12 @@
  */
 
 import type { Cost, ProgressResponse } from "../../../src/api/gen/trial_pb.ts";
-import { MICROS_A_MILLI } from "../../../src/base/time.ts";
 
 /** As `synod up` counts: a twentieth of a second. */
 export const PIECE_MS = 50;
 export const SHOWN_PIECES = 600;
 /** A shorter gap is not caused by a fault. */
-const GAP_US_MIN = 20_000;
+const GAP_MS_MIN = 20;
 
 /** `slowestUs`: one for each piece, the last of which ends at `endMs` by the clock of `synod up`; 0 where no write was answered. */
 export type Latencies = { readonly slowestUs: readonly number[]; readonly end: number };
@@ -27,13 +26,10 @@ export function added(kept: Latencies, { slowestUs, firstPiece }: Pick<ProgressR
 }
 
 /** The longest of those that overlap, the oldest first. */
-export function gapsOf(costs: readonly Pick<Cost, "gapFromMs" | "gapUs" | "isOpen">[]): readonly Gap[] {
+export function gapsOf(costs: readonly Pick<Cost, "gapFromMs" | "gapMs" | "isOpen">[]): readonly Gap[] {
   const gaps = costs
-    .filter(({ gapUs }) => gapUs >= GAP_US_MIN)
-    .map(({ gapFromMs, gapUs, isOpen }): Gap => {
-      const fromMs = Number(gapFromMs);
-      return { fromMs, endMs: fromMs + gapUs / MICROS_A_MILLI, isOpen };
-    })
+    .filter(({ gapMs }) => gapMs >= GAP_MS_MIN)
+    .map(({ gapFromMs, gapMs, isOpen }): Gap => ({ fromMs: Number(gapFromMs), endMs: Number(gapFromMs) + gapMs, isOpen }))
     .sort((a, b) => b.endMs - b.fromMs - (a.endMs - a.fromMs));
   const kept: Gap[] = [];
   for (const gap of gaps) {

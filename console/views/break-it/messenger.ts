@@ -51,7 +51,7 @@ export class Messenger {
 
   private async send({ kind, servers }: Fault): Promise<void> {
     const doomed = this.servers.filter(({ number }) => SILENCING.includes(kind) && servers.includes(number));
-    const survivors = this.endpoints(doomed.map(({ paxosAddress }) => paxosAddress));
+    const survivors = this.endpoints(doomed.map(({ replicaId }) => replicaId));
     // Without a survivor, `synod up` refuses the fault and says why.
     const { endpoint, told } = await this.race(survivors).catch(() => this.race(this.endpoints()));
     // By the clock of `synod up`, which may not be that of the browser.
@@ -59,10 +59,10 @@ export class Messenger {
     await this.members.askAt(endpoint, Trial.method.fault, { kind, servers: [...servers], askedMs });
   }
 
-  /** The members that `synod up` may have started, without those at the Paxos addresses in `except`. */
-  private endpoints(except: readonly string[] = []): readonly string[] {
+  /** The members that `synod up` may have started, without those whose ids are in `except`. */
+  private endpoints(except: readonly number[] = []): readonly string[] {
     return this.rows
-      .filter(({ endpoint, paxosAddress, status }) => endpoint !== "" && status?.breakable !== false && !except.includes(paxosAddress))
+      .filter(({ endpoint, replicaId, status }) => endpoint !== "" && status?.breakable !== false && !except.includes(replicaId))
       .map(({ endpoint }) => endpoint);
   }
 

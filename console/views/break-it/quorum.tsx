@@ -15,7 +15,7 @@ export function Quorum({ all, waitsMs }: { readonly all: Targets; readonly waits
   if (view === undefined || view.voters.length === 0) {
     return null;
   }
-  const reach = reachOf(view, (paxosAddress) => sideOf(all, paxosAddress));
+  const reach = reachOf(view, (voter) => sideOf(all, voter));
   const { connected, voters, needed } = reach;
   const tieBreak = voters % 2 === 0 ? tieBreakOf(view) : undefined;
   return (

@@ -7,9 +7,9 @@ import { reachOf } from "./reach.ts";
 
 /** `sides`: that of each voter, undefined for one that does not work. The first voter breaks ties. */
 function reach(sides: ReadonlyArray<number | undefined>): string {
-  const voters = sides.map((_, index) => ({ replicaId: BigInt(index + 1), paxosAddress: `${index}` }));
+  const voters = sides.map((_, index) => ({ replicaId: BigInt(index + 1) }));
   const status = create(StatusResponseSchema, { voters, configuration: { tieBreak: 1n } });
-  const { connected, voters: count, needed } = reachOf(status, (address) => sides[Number(address)]);
+  const { connected, voters: count, needed } = reachOf(status, ({ replicaId }) => sides[Number(replicaId) - 1]);
   return `${connected} of ${count}, ${needed} needed`;
 }
 

@@ -47,7 +47,7 @@ function Row({ target, all, ...acting }: Acting & { readonly target: Target; rea
   const { row, server } = target;
   const current = acting.isOld ? undefined : server;
   const part = partOfTarget({ ...target, server: current }, all);
-  const lacksVote = all.view?.voters.some(({ paxosAddress }) => paxosAddress === row.paxosAddress) === false;
+  const lacksVote = all.view?.voters.some(({ replicaId }) => Number(replicaId) === row.replicaId) === false;
   const words = [current?.process === "ended" ? "ended" : part, current?.cutOff === true && "cut off", lacksVote && "no vote"];
   const isWell = ["coordinates", "votes", "no vote"].includes(part) && current?.cutOff !== true;
   const name = row.replicaId === 0 ? row.endpoint : row.replicaId;

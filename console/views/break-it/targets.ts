@@ -1,5 +1,5 @@
 /** The page's members, each with the faults that `synod up` has caused at it. It must never keep a list of members of its own. */
-import type { StatusResponse } from "../../../src/api/gen/admin_pb.ts";
+import type { StatusResponse, Voter } from "../../../src/api/gen/admin_pb.ts";
 import type { TrialServer } from "../../../src/api/gen/trial_pb.ts";
 import type { ServerRow } from "../../../src/api/operator/gather.ts";
 
@@ -14,8 +14,7 @@ export type Target = {
 export type Targets = { readonly targets: readonly Target[]; readonly view: StatusResponse | undefined };
 
 export function targetsOf(rows: readonly ServerRow[], servers: readonly TrialServer[]): Targets {
-  const serverOf = (row: ServerRow): TrialServer | undefined =>
-    servers.find(({ paxosAddress, clientAddress }) => paxosAddress === row.paxosAddress || clientAddress === row.endpoint);
+  const serverOf = (row: ServerRow): TrialServer | undefined => servers.find(({ replicaId }) => replicaId === row.replicaId);
   // A server that was paused or killed a moment ago still has its last status.
   const statuses = rows.flatMap((row) => (isStopped(serverOf(row)) ? [] : (row.status ?? [])));
   // One that was cut off may briefly believe that it still coordinates, so the higher ballot wins.
@@ -29,14 +28,14 @@ export function targetsOf(rows: readonly ServerRow[], servers: readonly TrialSer
   return { targets, view: coordinator ?? newest };
 }
 
-export function isStopped(server: TrialServer | undefined): boolean {
+function isStopped(server: TrialServer | undefined): boolean {
   return server !== undefined && server.process !== "running";
 }
 
-/** The side of the partition that the member at this Paxos address is on; undefined if it cannot talk at all. */
-export function sideOf({ targets, view }: Targets, paxosAddress: string): number | undefined {
-  const target = targets.find(({ row }) => row.paxosAddress === paxosAddress);
+/** The side of the partition that this voter is on; undefined if it cannot talk at all. */
+export function sideOf({ targets }: Targets, { replicaId, live }: Voter): number | undefined {
+  const target = targets.find(({ row }) => row.replicaId === Number(replicaId));
   // The others may hear a server that this page does not reach.
-  const isHeard = target?.row.status !== undefined || view?.live.includes(paxosAddress) === true;
+  const isHeard = target?.row.status !== undefined || live;
   return isHeard && !isStopped(target?.server) ? (target?.server?.side ?? 0) : undefined;
 }

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file trial.proto.
  */
 export const file_trial: GenFile = /*@__PURE__*/
-  fileDesc("Cgt0cmlhbC5wcm90bxIFc3lub2QiIAoPUHJvZ3Jlc3NSZXF1ZXN0Eg0KBWFmdGVyGAEgASgEIqEBChBQcm9ncmVzc1Jlc3BvbnNlEiMKB3NlcnZlcnMYASADKAsyEi5zeW5vZC5UcmlhbFNlcnZlchIdCgZ3cml0ZXMYAyABKAsyDS5zeW5vZC5Xcml0ZXMSGgoFY29zdHMYBCADKAsyCy5zeW5vZC5Db3N0EhIKCnNsb3dlc3RfdXMYBSADKA0SEwoLZmlyc3RfcGllY2UYBiABKARKBAgCEAMimwEKC1RyaWFsU2VydmVyEg4KBm51bWJlchgBIAEoDRIWCg5jbGllbnRfYWRkcmVzcxgCIAEoCRIPCgdwcm9jZXNzGAMgASgJEg8KB2N1dF9vZmYYBCABKAgSEQoJc2xvd19kaXNrGAUgASgIEhUKDXBheG9zX2FkZHJlc3MYCCABKAkSDAoEc2lkZRgJIAEoDUoECAYQB0oECAcQCCKBAQoGV3JpdGVzEhAKCGFuc3dlcmVkGAEgASgEEg4KBmVycm9ycxgCIAEoBBISCgpzbG93ZXN0X3VzGAMgASgNEg8KB2NoZWNrZWQYBCABKAQSDAoEbG9zdBgFIAEoBBIQCghldmlkZW5jZRgGIAEoCRIQCgh3YWl0c19tcxgHIAEoDSKMAQoEQ29zdBIOCgZudW1iZXIYASABKAQSDQoFYXRfbXMYAiABKAQSDQoFY2F1c2UYAyABKAkSDgoGcmVzdWx0GAQgASgJEhMKC2dhcF9mcm9tX21zGAUgASgEEg4KBmdhcF91cxgGIAEoDRIPCgdpc19vcGVuGAcgASgIEhAKCGNvbW1hbmRzGAggAygJIj8KDEZhdWx0UmVxdWVzdBIMCgRraW5kGAEgASgJEg8KB3NlcnZlcnMYAiADKA0SEAoIYXNrZWRfbXMYAyABKAQiDwoNRmF1bHRSZXNwb25zZSIjChNUcmlhbEhpc3RvcnlSZXF1ZXN0EgwKBGZyb20YASABKAQiMwoUVHJpYWxIaXN0b3J5UmVzcG9uc2USDQoFbGluZXMYASABKAkSDAoEbmV4dBgCIAEoBDK8AQoFVHJpYWwSOwoIUHJvZ3Jlc3MSFi5zeW5vZC5Qcm9ncmVzc1JlcXVlc3QaFy5zeW5vZC5Qcm9ncmVzc1Jlc3BvbnNlEjIKBUZhdWx0EhMuc3lub2QuRmF1bHRSZXF1ZXN0GhQuc3lub2QuRmF1bHRSZXNwb25zZRJCCgdIaXN0b3J5Ehouc3lub2QuVHJpYWxIaXN0b3J5UmVxdWVzdBobLnN5bm9kLlRyaWFsSGlzdG9yeVJlc3BvbnNlYgZwcm90bzM");
+  fileDesc("Cgt0cmlhbC5wcm90bxIFc3lub2QiIAoPUHJvZ3Jlc3NSZXF1ZXN0Eg0KBWFmdGVyGAEgASgEIqEBChBQcm9ncmVzc1Jlc3BvbnNlEiMKB3NlcnZlcnMYASADKAsyEi5zeW5vZC5UcmlhbFNlcnZlchIdCgZ3cml0ZXMYAyABKAsyDS5zeW5vZC5Xcml0ZXMSGgoFY29zdHMYBCADKAsyCy5zeW5vZC5Db3N0EhIKCnNsb3dlc3RfdXMYBSADKA0SEwoLZmlyc3RfcGllY2UYBiABKARKBAgCEAMijAEKC1RyaWFsU2VydmVyEg4KBm51bWJlchgBIAEoDRIPCgdwcm9jZXNzGAMgASgJEg8KB2N1dF9vZmYYBCABKAgSEQoJc2xvd19kaXNrGAUgASgIEgwKBHNpZGUYCSABKA0SEgoKcmVwbGljYV9pZBgKIAEoDUoECAIQA0oECAYQB0oECAcQCEoECAgQCSKBAQoGV3JpdGVzEhAKCGFuc3dlcmVkGAEgASgEEg4KBmVycm9ycxgCIAEoBBISCgpzbG93ZXN0X3VzGAMgASgNEg8KB2NoZWNrZWQYBCABKAQSDAoEbG9zdBgFIAEoBBIQCghldmlkZW5jZRgGIAEoCRIQCgh3YWl0c19tcxgHIAEoDSKRAQoEQ29zdBIOCgZudW1iZXIYASABKAQSDQoFYXRfbXMYAiABKAQSDQoFY2F1c2UYAyABKAkSDgoGcmVzdWx0GAQgASgJEhMKC2dhcF9mcm9tX21zGAUgASgEEg4KBmdhcF9tcxgJIAEoARIPCgdpc19vcGVuGAcgASgIEg8KB2NvbW1hbmQYCCABKAlKBAgGEAciPwoMRmF1bHRSZXF1ZXN0EgwKBGtpbmQYASABKAkSDwoHc2VydmVycxgCIAMoDRIQCghhc2tlZF9tcxgDIAEoBCIPCg1GYXVsdFJlc3BvbnNlIiMKE1RyaWFsSGlzdG9yeVJlcXVlc3QSDAoEZnJvbRgBIAEoBCIzChRUcmlhbEhpc3RvcnlSZXNwb25zZRINCgVsaW5lcxgBIAEoCRIMCgRuZXh0GAIgASgEMrwBCgVUcmlhbBI7CghQcm9ncmVzcxIWLnN5bm9kLlByb2dyZXNzUmVxdWVzdBoXLnN5bm9kLlByb2dyZXNzUmVzcG9uc2USMgoFRmF1bHQSEy5zeW5vZC5GYXVsdFJlcXVlc3QaFC5zeW5vZC5GYXVsdFJlc3BvbnNlEkIKB0hpc3RvcnkSGi5zeW5vZC5UcmlhbEhpc3RvcnlSZXF1ZXN0Ghsuc3lub2QuVHJpYWxIaXN0b3J5UmVzcG9uc2ViBnByb3RvMw");
 
 /**
  * @generated from message synod.ProgressRequest
@@ -91,11 +91,6 @@ export type TrialServer = Message<"synod.TrialServer"> & {
   number: number;
 
   /**
-   * @generated from field: string client_address = 2;
-   */
-  clientAddress: string;
-
-  /**
    * "running", "paused" or "ended".
    *
    * @generated from field: string process = 3;
@@ -113,16 +108,18 @@ export type TrialServer = Message<"synod.TrialServer"> & {
   slowDisk: boolean;
 
   /**
-   * @generated from field: string paxos_address = 8;
-   */
-  paxosAddress: string;
-
-  /**
    * Servers on the same side can talk to each other. 0: it is not cut off.
    *
    * @generated from field: uint32 side = 9;
    */
   side: number;
+
+  /**
+   * Its id in Admin.Status. Its addresses do not identify it: once it is removed, a new member may get them.
+   *
+   * @generated from field: uint32 replica_id = 10;
+   */
+  replicaId: number;
 };
 
 /**
@@ -229,9 +226,9 @@ export type Cost = Message<"synod.Cost"> & {
   gapFromMs: bigint;
 
   /**
-   * @generated from field: uint32 gap_us = 6;
+   * @generated from field: double gap_ms = 9;
    */
-  gapUs: number;
+  gapMs: number;
 
   /**
    * Whether that period is still running.
@@ -241,11 +238,11 @@ export type Cost = Message<"synod.Cost"> & {
   isOpen: boolean;
 
   /**
-   * The equivalent shell commands.
+   * The shell command that causes it again, given the page's token in $TOKEN; empty if `synod up` did not cause it.
    *
-   * @generated from field: repeated string commands = 8;
+   * @generated from field: string command = 8;
    */
-  commands: string[];
+  command: string;
 };
 
 /**

@@ -30,6 +30,11 @@ export class Cluster {
   readonly plan: UpPlan;
   /** Change it through `changeFaults`, which informs the servers. */
   readonly faults: FaultPlan;
+  /**
+   * The id of each server by its number, as it last told it. A founder's id is its number. Only the id identifies a member: the addresses
+   * of a removed server may be given to a new one.
+   */
+  readonly ids: Map<number, number>;
   /** Answers the web page's requests that servers pass on to this process. */
   answer: AnswerTrial = async () => ({ status: GRPC_STATUS.UNAVAILABLE, text: "`synod up` is still starting. Try again." });
   /** Hears the warnings and errors that the servers log. */
@@ -42,6 +47,7 @@ export class Cluster {
   constructor(plan: UpPlan, onDeath: DeathListener) {
     this.plan = plan;
     this.faults = new FaultPlan(plan.servers);
+    this.ids = new Map(plan.servers.map(({ number }) => [number, number]));
     this.onDeath = onDeath;
     // Runs at every exit except SIGKILL. Otherwise a paused server would stay behind.
     process.once("exit", () => {

@@ -29,7 +29,7 @@ export function clusterCommands(cluster: Cluster, client: AdminClient, trial: Tr
     summary,
     wordsMin: 1,
     wordsMax: 1,
-    run: async ([text = ""], signal) => run(await findServer(text, cluster.plan, () => rowsOf(cluster, client)), signal),
+    run: async ([text = ""], signal) => run(await findServer(text, cluster, () => rowsOf(cluster, client, trial)), signal),
   });
   return [
     {
@@ -38,7 +38,7 @@ export function clusterCommands(cluster: Cluster, client: AdminClient, trial: Tr
       summary: "show every server and whether the cluster is healthy",
       wordsMin: 0,
       wordsMax: 0,
-      run: () => statusText(cluster, client),
+      run: () => statusText(cluster, client, trial),
     },
     {
       name: "SERVERS",
@@ -68,8 +68,8 @@ export function clusterCommands(cluster: Cluster, client: AdminClient, trial: Tr
 }
 
 /** The prompt has its own words for what a shell's user does with `synod status`. */
-export function adviceAtPrompt({ plan, running }: Cluster, error: CliError): CliError {
-  const stopped = plan.servers.filter((server) => !running.some(({ planned }) => planned.number === server.number));
+export function adviceAtPrompt(cluster: Cluster, { lookout }: Trial, error: CliError): CliError {
+  const stopped = cluster.plan.servers.filter(({ number }) => cluster.processOf(number) === undefined && !lookout.isRemoved(number));
   const starts = stopped.map(({ number }) => `START ${number}`).join(", ");
   const hint = stopped.length === 0 ? "STATUS" : `${starts}\neach on a line of its own; STATUS shows every server`;
   const { cause } = error;
@@ -90,13 +90,16 @@ async function startedText(server: ServerProcess, client: AdminClient, signal: A
     : `server ${number} is started but does not answer yet; its log is ${server.planned.logFile}`;
 }
 
-function rowsOf({ plan }: Cluster, client: Asker): Promise<readonly ServerRow[]> {
-  const paxos = paxosOf(plan);
-  return gatherStatus(client, [...paxos.keys()], paxos);
+/** A removed server that has ended is not missing. */
+async function rowsOf(cluster: Cluster, client: Asker, { lookout }: Trial): Promise<readonly ServerRow[]> {
+  await lookout.look();
+  const expected = cluster.plan.servers.filter(({ number }) => cluster.processOf(number) !== undefined || !lookout.isRemoved(number));
+  const endpoints = expected.map(({ clientAddress }) => clientAddress);
+  return await gatherStatus(client, endpoints, paxosOf(cluster.plan));
 }
 
-async function statusText(cluster: Cluster, client: AdminClient): Promise<Painted> {
-  const rows = await rowsOf(cluster, probing(client));
+async function statusText(cluster: Cluster, client: AdminClient, trial: Trial): Promise<Painted> {
+  const rows = await rowsOf(cluster, probing(client), trial);
   const view = { format: "table", columns: terminalColumns(), paint: stdoutPainter() } as const;
-  return { painted: `${renderStatus(rows, judge(rows), view)}${describeNumbers(cluster.plan, rows)}`.trimEnd() };
+  return { painted: `${renderStatus(rows, judge(rows), view)}${describeNumbers(cluster, rows)}`.trimEnd() };
 }

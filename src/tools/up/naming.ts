@@ -5,46 +5,43 @@
 
 import type { ServerRow } from "../../api/operator/gather.ts";
 import { badInput } from "../../terminal/errors.ts";
-import type { UpPlan } from "./plan.ts";
+import type { Cluster } from "./cluster.ts";
+
+type Servers = Pick<Cluster, "plan" | "ids">;
 
 /** The number of the server that `text` names: by its number, an address, its id, or as the coordinator. Throws `CliError`. */
-export async function findServer(text: string, plan: UpPlan, ask: () => Promise<readonly ServerRow[]>): Promise<number> {
-  const numeric = /^[0-9]+$/.test(text) ? Number(text) : -1;
+export async function findServer(text: string, { plan, ids }: Servers, ask: () => Promise<readonly ServerRow[]>): Promise<number> {
+  const numeric = /^0*[1-9][0-9]*$/.test(text) ? Number(text) : -1;
   const planned = plan.servers.find((one) => one.number === numeric || one.clientAddress === text || one.paxosAddress === text);
   if (planned !== undefined) {
     return planned.number;
   }
-  if (/^(coordinator|leader)$/i.test(text)) {
-    // One that was cut off may still take itself for the coordinator, but it is blocked.
-    const claiming = (await ask()).filter(({ status }) => status?.role === "coordinator");
-    const number = numberOf(plan, claiming.find(({ status }) => status?.blocked === "") ?? claiming[0]);
-    if (number === undefined) {
-      throw badInput("no server is the coordinator now", "STATUS");
-    }
-    return number;
+  const rows = await ask();
+  const isCoordinator = /^(coordinator|leader)$/i.test(text);
+  const named = rows.filter(({ replicaId, status }) => (isCoordinator ? status?.role === "coordinator" : replicaId === numeric));
+  // One that was cut off may still take itself for the coordinator, but it is blocked.
+  const row = named.find(({ status }) => status?.blocked === "") ?? named[0];
+  if (row === undefined) {
+    throw isCoordinator
+      ? badInput("no server is the coordinator now", "STATUS")
+      : badInput(`'${text}' is not a server; servers are numbered from 1 to ${plan.servers.length}`, "SERVERS");
   }
-  const number =
-    numeric > 0
-      ? numberOf(
-          plan,
-          (await ask()).find(({ replicaId }) => replicaId === numeric),
-        )
-      : undefined;
+  const number = numberOf(ids, row);
   if (number === undefined) {
-    throw badInput(`'${text}' is not a server; servers are numbered from 1 to ${plan.servers.length}`, "SERVERS");
+    throw badInput(`synod up did not start the server with id ${row.replicaId}`, "SERVERS");
   }
   return number;
 }
 
 /** A line for STATUS if ids differ from numbers; else empty. */
-export function describeNumbers(plan: UpPlan, rows: readonly ServerRow[]): string {
+export function describeNumbers({ ids }: Servers, rows: readonly ServerRow[]): string {
   const differing = rows.flatMap((row) => {
-    const number = numberOf(plan, row);
-    return number === undefined || row.replicaId === 0 || row.replicaId === number ? [] : `id ${row.replicaId} is server ${number}`;
+    const number = numberOf(ids, row);
+    return number === undefined || row.replicaId === number ? [] : `id ${row.replicaId} is server ${number}`;
   });
   return differing.length === 0 ? "" : `For KILL, STOP, START and the logs, ${differing.join(", ")}.\n`;
 }
 
-function numberOf({ servers }: UpPlan, row: ServerRow | undefined): number | undefined {
-  return servers.find(({ paxosAddress }) => paxosAddress === row?.paxosAddress)?.number;
+function numberOf(ids: Servers["ids"], { replicaId }: ServerRow): number | undefined {
+  return ids.keys().find((number) => ids.get(number) === replicaId);
 }

@@ -117,6 +117,7 @@ test("the plan refuses to make another cluster of the same data", () => {
 
 test("a server is found by its number, an address, or the id that it got after a recovery", async () => {
   const plan = planUp("3", {}, undefined);
+  const cluster = { plan, ids: new Map([4, 6, 5].map((id, at) => [at + 1, id])) };
   const rows = [4, 6, 5].map((replicaId, at) => ({
     endpoint: "",
     paxosAddress: `127.0.0.1:900${at}`,
@@ -124,11 +125,11 @@ test("a server is found by its number, an address, or the id that it got after a
     status: undefined,
     error: "",
   }));
-  const find = (text: string) => findServer(text, plan, async () => rows);
+  const find = (text: string) => findServer(text, cluster, async () => rows);
   assert.deepEqual(await Promise.all(["2", "127.0.0.1:8001", "127.0.0.1:9001", "6"].map(find)), [2, 2, 2, 2]);
   await assert.rejects(find("7"), /'7' is not a server; servers are numbered from 1 to 3/);
   await assert.rejects(find("coordinator"), /no server is the coordinator now/);
-  assert.match(describeNumbers(plan, rows), /id 4 is server 1, id 6 is server 2, id 5 is server 3/);
+  assert.match(describeNumbers(cluster, rows), /id 4 is server 1, id 6 is server 2, id 5 is server 3/);
 });
 
 test("a process counts as ours only while it is the very one", async () => {

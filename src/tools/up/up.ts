@@ -75,8 +75,7 @@ export async function runUp(job: Job): Promise<number> {
     }
   });
   const options = { endpoints: plan.servers.map((server) => server.clientAddress), ...secretOptions(access) };
-  const url = `${access.plainText ? "http" : "https"}://${options.endpoints[0]}`;
-  const trial = new Trial(cluster, { admin: await job.dialAdmin(options), caller: job.dial(options) }, url);
+  const trial = new Trial(cluster, { admin: await job.dialAdmin(options), caller: job.dial(options) }, access.plainText ? "http" : "https");
   cluster.answer = trial.answer;
   cluster.onWarning = warningsOnce((text) => reports.warn(asTyped(harmless(text))));
   const trace = new Trace(plan);
@@ -121,7 +120,7 @@ async function serve(cluster: Cluster, options: AdminOptions, context: ServeCont
   using admin = await context.job.dialAdmin(options);
   await using store = openStore(options);
   const interpreter = new Interpreter(store, [...clusterCommands(cluster, admin, context.trial), consoleCommand(admin, context.access)]);
-  interpreter.advise = (error) => adviceAtPrompt(cluster, error);
+  interpreter.advise = (error) => adviceAtPrompt(cluster, context.trial, error);
   if (!process.stdin.isTTY) {
     return await servePipe(interpreter, stop);
   }

@@ -66,8 +66,9 @@ test("the coordinator is killed, paused, cut off and slowed, and all is undone",
   const up = await Up.start(3);
   try {
     const first = await progress(up, "the first writes", ({ writes }) => (writes?.answered ?? 0n) > 20n);
-    const leader = (await up.call(Admin.method.status, {})).coordinator;
-    const coordinator = first.servers.find(({ paxosAddress }) => paxosAddress === leader)?.number ?? 0;
+    const status = await up.call(Admin.method.status, {});
+    const leader = status.members.find(({ paxosAddress }) => paxosAddress === status.coordinator);
+    const coordinator = first.servers.find(({ replicaId }) => replicaId === Number(leader?.replicaId))?.number ?? 0;
     await fault(up, "kill", [coordinator]);
     assert.ok(!up.pids.has(coordinator), "its process has ended");
     const killed = await progress(up, "the takeover", ({ costs }) =>

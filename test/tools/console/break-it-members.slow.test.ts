@@ -3,46 +3,13 @@
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { Locator, Page } from "playwright-core";
 import { Admin } from "../../../src/api/gen/admin_pb.ts";
 import { Trial } from "../../../src/api/gen/trial_pb.ts";
-import { ending, freePorts, startSynod, synod } from "../../support/processes.ts";
+import { ending, freePorts, startSynod } from "../../support/processes.ts";
 import { serverTimeouts } from "../../support/timeouts.ts";
-import { Up } from "../../support/up.ts";
 import { PATIENCE_MS, until } from "../../support/wait.ts";
-import { checkLooks, LACKS_BROWSER, withPages } from "./browser.ts";
-
-type Visit = Parameters<Parameters<typeof withPages>[0]>[0];
-
-const servers = (page: Page): Locator => page.getByRole("region", { name: "Servers" });
-const rowOf = (page: Page, id: number): Locator =>
-  servers(page)
-    .getByRole("listitem")
-    .filter({ hasText: `Server ${id} ` });
-const costs = (page: Page): Locator => page.getByRole("region", { name: "What it cost" }).getByRole("listitem");
-const click = (page: Page, name: string): Promise<void> => page.getByRole("button", { name }).click();
-const says = (page: Page, text: string | RegExp): Promise<void> => page.getByText(text).first().waitFor();
-
-async function openAt(visit: Visit, up: Up, endpoint: string | undefined): Promise<Page> {
-  const page = await visit(`http://${endpoint}/#token=${up.token}`);
-  page.setDefaultTimeout(PATIENCE_MS);
-  await page.getByRole("link", { name: "Break it" }).click();
-  return page;
-}
-
-async function withUp(count: number, body: (up: Up, visit: Visit) => Promise<void>): Promise<void> {
-  const up = await Up.start(count);
-  try {
-    await withPages((visit) => body(up, visit));
-  } finally {
-    await up.stop();
-  }
-}
-
-async function command(up: Up, ...args: readonly string[]): Promise<void> {
-  const { status, stderr } = await synod([...args, "--endpoints", up.endpoints.join()]);
-  equal(status, 0, stderr);
-}
+import { click, command, costs, openAt, rowOf, says, servers, withUp } from "./break-it-page.ts";
+import { checkLooks, LACKS_BROWSER } from "./browser.ts";
 
 test("Break it has the page's members", { skip: LACKS_BROWSER }, async (t) => {
   await withUp(3, async (up, visit) => {

@@ -17,7 +17,7 @@ const tell = (costs: Costs, now: number): readonly string[] => costs.list(now).m
 
 test("a takeover is told with the while in which nothing was answered, counted from the fault", () => {
   const costs = writing();
-  costs.note(1002, "Killed server 1", ["kill -KILL 7"], "ousts");
+  costs.note(1002, "Killed server 1", "", "ousts");
   assert.deepEqual(tell(costs, 1003), ["Killed server 1: "]);
   assert.deepEqual(tell(costs, 1030), ["Killed server 1: No write for 28 ms so far."]);
   costs.coordinates("server 3", 1035);
@@ -30,7 +30,7 @@ test("a takeover is told with the while in which nothing was answered, counted f
 
 test("a longer gap that begins later does not hide that of the fault", () => {
   const costs = writing();
-  costs.note(1002, "Killed server 1", [], "ousts");
+  costs.note(1002, "Killed server 1", "", "ousts");
   costs.answered(1003, 2); // it was on its way
   costs.coordinates("server 3", 1100);
   for (let atMs = 1151; atMs <= 4501; atMs += 10) {
@@ -45,26 +45,42 @@ test("a longer gap that begins later does not hide that of the fault", () => {
 
 test("a fault that stops nothing is told by the slowest write, and what comes after the next fault is not its cost", () => {
   const costs = writing();
-  costs.note(1001, "Paused server 4", []);
+  costs.note(1001, "Paused server 4", "");
   costs.answered(1005, 4.1);
-  costs.note(1010, "Killed server 2", []);
+  costs.note(1010, "Killed server 2", "");
   costs.answered(1012, 1.5);
   costs.answered(1212, 200);
   assert.deepEqual(tell(costs, 1213), ["Killed server 2: No write for 200 ms.", "Paused server 4: No write took longer than 4.1 ms."]);
 });
 
-test("a while that outlasts the next fault is cut there: each has its own part", () => {
+test("an outage is the cost of the fault with which it began, whatever is done meanwhile", () => {
   const costs = writing();
-  costs.note(1000, "Killed three", []);
-  costs.note(5000, "Undid everything", []);
-  costs.answered(5120, 4000);
-  assert.deepEqual(tell(costs, 5121), ["Undid everything: No write for 120 ms.", "Killed three: No write for 4.0 s."]);
+  costs.note(1000, "Killed three", "");
+  costs.note(3000, "Slowed a disk", "");
+  costs.note(5000, "Undid everything", "", "mends");
+  const meanwhile = ["Undid everything: Writes had stopped before.", "Slowed a disk: Writes had stopped before."];
+  assert.deepEqual(tell(costs, 5100), [...meanwhile, "Killed three: No write for 4.1 s so far."]);
+  costs.answered(5200, 4000);
+  costs.answered(5202, 2);
+  assert.deepEqual(tell(costs, 5203), [
+    "Undid everything: Writes had stopped before, and resumed 200 ms later.",
+    "Slowed a disk: Writes had stopped before, and resumed 2.2 s later.",
+    "Killed three: No write for 4.2 s.",
+  ]);
+});
+
+test("an undo is not charged with an outage that has only just begun", () => {
+  const costs = writing();
+  costs.note(1000, "Killed three", "");
+  costs.note(1100, "Undid everything", "", "mends");
+  costs.answered(3000, 2000);
+  assert.equal(tell(costs, 3001)[1], "Killed three: No write for 2.0 s.");
 });
 
 test("without a client nothing is said of its writes, and old faults go", () => {
   const costs = new Costs();
   for (let i = 0; i <= COSTS_MAX; i++) {
-    costs.note(i, `${i}`, []);
+    costs.note(i, `${i}`, "");
   }
   assert.equal(costs.list(9000).length, COSTS_MAX);
   costs.writes(100, true);
@@ -74,7 +90,7 @@ test("without a client nothing is said of its writes, and old faults go", () => 
 
 test("a gap that outlasts the client is told as far as it was seen", () => {
   const costs = writing();
-  costs.note(1001, "Killed three", []);
+  costs.note(1001, "Killed three", "");
   costs.answered(1002, 2); // it was on its way
   costs.writes(9002, false);
   costs.writes(9500, true);
@@ -88,7 +104,7 @@ test("a takeover is credited only to a fault that ousted the coordinator, or men
     const costs = writing();
     for (const name of names) {
       if (name === "|") {
-        costs.note(1001, "Fault", [], impact);
+        costs.note(1001, "Fault", "", impact);
       } else {
         costs.coordinates(name === "-" ? "" : `server ${name}`, 1001);
       }

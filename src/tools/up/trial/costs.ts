@@ -12,6 +12,8 @@ export const COST_MS = 10_000;
 export const COSTS_MAX = 30;
 /** The shortest gap that is reported. Below it, the slowest write is reported instead. Milliseconds. */
 const GAP_MS_MIN = 20;
+/** A fault that comes after this long without a write has not stopped the writes. Milliseconds. */
+const STOPPED_MS = 500;
 
 /** A fault as a person sees it. Times are milliseconds since 1970. */
 export type Cost = {
@@ -19,7 +21,7 @@ export type Cost = {
   readonly atMs: number;
   readonly cause: string;
   readonly result: string;
-  readonly commands: readonly string[];
+  readonly command: string;
   /** The longest gap between answered writes that began with the fault. */
   readonly gap: { readonly fromMs: number; readonly ms: number };
   readonly isOpen: boolean;
@@ -28,9 +30,11 @@ export type Cost = {
 /** What a fault does that can lead to another coordinator: it `ousts` the present one, or it `mends` a cluster that may have none. */
 export type Impact = "ousts" | "mends" | "other";
 
-type Entry = Pick<Cost, "number" | "atMs" | "cause" | "commands"> & {
+type Entry = Pick<Cost, "number" | "atMs" | "cause" | "command"> & {
   /** Whether the client ran when the fault came. */
   readonly isWatched: boolean;
+  /** Whether it came during an outage. That remains the cost of the fault with which it began. */
+  readonly isInOutage: boolean;
   gap: Cost["gap"];
   /** The longest gap that began later. */
   later: Cost["gap"];
@@ -46,36 +50,39 @@ export class Costs {
   private count = 0;
   private lastAnswerMs = 0;
   private isWriting = false;
-  /** The newest fault, until the client stops. */
-  private measured: Entry | undefined;
+  /** The newest fault, until the client stops. During an outage, all faults since it began. */
+  private measured: readonly Entry[] = [];
   /** The fault that the next coordinator is credited to. */
   private awaiting: Entry | undefined;
   /** The last server that was seen to coordinate, and whether it still does. */
   private coordinator = "";
   private isVacant = false;
 
-  /** A fault happened. `commands` would do the same by hand. */
-  note(atMs: number, cause: string, commands: readonly string[], impact: Impact = "other"): void {
+  /** A fault happened. `command` would cause it again. */
+  note(atMs: number, cause: string, command: string, impact: Impact = "other"): void {
+    const mendsGap = impact === "mends" && this.measured.some((entry) => this.isOpen(entry, atMs));
+    const isInOutage = mendsGap || this.waitedMs(atMs) >= STOPPED_MS;
     this.lengthen(atMs);
     const gap = { fromMs: atMs, ms: 0 };
-    const outcome = { isWatched: this.isWriting, gap, later: gap, slowestMs: 0, successor: "", isCutShort: false };
-    const entry = { number: ++this.count, atMs, cause, commands, ...outcome };
+    const outcome = { isWatched: this.isWriting, isInOutage, gap, later: gap, slowestMs: 0, successor: "", isCutShort: false };
+    const entry = { number: ++this.count, atMs, cause, command, ...outcome };
     this.entries.push(entry);
     this.entries.splice(0, this.entries.length - COSTS_MAX);
-    this.measured = this.isWriting ? entry : undefined;
+    if (this.isWriting) {
+      this.measured = isInOutage ? [...this.measured, entry].slice(-COSTS_MAX) : [entry];
+    }
     if (impact !== "other") {
-      this.awaiting = impact === "ousts" || this.isVacant ? this.measured : undefined;
+      this.awaiting = impact === "ousts" || this.isVacant ? this.measured.at(-1) : undefined;
     }
   }
 
   /** Records that the client starts or stops writing. */
   writes(atMs: number, isWriting: boolean): void {
-    const { measured } = this;
-    if (measured !== undefined) {
-      measured.isCutShort = this.isOpen(measured, atMs);
-      this.lengthen(atMs);
+    for (const entry of this.measured) {
+      entry.isCutShort = this.isOpen(entry, atMs);
     }
-    this.measured = undefined;
+    this.lengthen(atMs);
+    this.measured = [];
     this.awaiting = undefined;
     this.lastAnswerMs = atMs;
     this.isWriting = isWriting;
@@ -83,10 +90,11 @@ export class Costs {
 
   /** A write was answered at `atMs`, after `ms`. */
   answered(atMs: number, ms: number): void {
-    const { measured } = this;
-    if (measured !== undefined && this.isWaiting(measured)) {
-      this.lengthen(atMs);
-      measured.slowestMs = Math.max(measured.slowestMs, ms);
+    this.lengthen(atMs);
+    this.measured = this.measured.slice(-1);
+    const [newest] = this.measured;
+    if (newest !== undefined && this.isWaiting(newest)) {
+      newest.slowestMs = Math.max(newest.slowestMs, ms);
     }
     this.lastAnswerMs = atMs;
   }
@@ -116,13 +124,13 @@ export class Costs {
       const waited = this.gapOf(entry, nowMs);
       const isOpen = this.isOpen(entry, nowMs);
       const later = this.isWaiting(entry) && !isOwn(entry, waited) ? longer(entry.later, waited) : entry.later;
-      const { number, atMs, cause, commands } = entry;
+      const { number, atMs, cause, command } = entry;
       const gap = isOpen ? waited : entry.gap;
       return {
         number,
         atMs,
         cause,
-        commands,
+        command,
         gap,
         isOpen,
         result: `${resultOf(entry, gap, isOpen)}${laterText(entry, later)}`.trimStart(),
@@ -132,7 +140,7 @@ export class Costs {
 
   /** Whether the current gap began in the window of `entry`. It may end long after. */
   private isWaiting(entry: Entry): boolean {
-    return entry === this.measured && this.lastAnswerMs < entry.atMs + COST_MS;
+    return this.measured.includes(entry) && this.lastAnswerMs < entry.atMs + COST_MS;
   }
 
   /** Whether the current gap is the cost of `entry`. */
@@ -142,8 +150,7 @@ export class Costs {
   }
 
   private lengthen(endMs: number): void {
-    const entry = this.measured;
-    if (entry !== undefined && this.isWaiting(entry)) {
+    for (const entry of this.measured.filter((one) => this.isWaiting(one))) {
       const gap = this.gapOf(entry, endMs);
       const which = isOwn(entry, gap) ? "gap" : "later";
       entry[which] = longer(entry[which], gap);
@@ -156,8 +163,8 @@ export class Costs {
   }
 }
 
-function isOwn({ atMs }: Entry, { fromMs }: Cost["gap"]): boolean {
-  return fromMs < atMs + OWN_MS;
+function isOwn({ atMs, isInOutage }: Entry, { fromMs }: Cost["gap"]): boolean {
+  return isInOutage ? fromMs === atMs : fromMs < atMs + OWN_MS;
 }
 
 function laterText({ atMs, gap }: Entry, { fromMs, ms }: Cost["gap"]): string {
@@ -170,11 +177,15 @@ function longer(a: Cost["gap"], b: Cost["gap"]): Cost["gap"] {
   return b.ms > a.ms ? b : a;
 }
 
-function resultOf({ successor, isWatched, isCutShort, slowestMs }: Entry, gap: Cost["gap"], isOpen: boolean): string {
+function resultOf({ successor, isWatched, isInOutage, isCutShort, slowestMs }: Entry, gap: Cost["gap"], isOpen: boolean): string {
   if (!isWatched) {
     return "Not measured: the test client runs only while this view is open.";
   }
   const takeover = successor === "" ? "" : `${successor.charAt(0).toUpperCase()}${successor.slice(1)} took over. `;
+  if (isInOutage) {
+    const end = isOpen || isCutShort || gap.ms === 0 ? "" : `, and resumed ${millisText(gap.ms)} later`;
+    return `${takeover}Writes had stopped before${end}.`;
+  }
   if (isOpen) {
     return `${takeover}No write for ${millisText(gap.ms)} so far.`;
   }

@@ -1,7 +1,4 @@
-/**
- * The faults that users can cause from the prompt of `synod up` and from the web page. Each has a condition, an action, a description and
- * an equivalent shell command.
- */
+/** The faults that users can cause from the prompt of `synod up` and from the web page. */
 import { joined } from "../../../base/quantities.ts";
 import type { Cluster } from "../cluster.ts";
 import { SLOW_DISK_MS } from "../faults.ts";
@@ -14,32 +11,24 @@ export type Fault = {
   readonly cause: (cluster: Cluster, numbers: readonly number[]) => Promise<unknown>;
   /** `servers`: such as "server 1" or "servers 1 and 2". */
   readonly text: (servers: string) => string;
-  /** The shell command that does the same to one server; undefined if only `synod up` can do it. */
-  readonly command?: (cluster: Cluster, number: number) => string;
   /** Whether the server then stops answering the web page. */
   readonly silences?: true;
 };
 
 const isRunning = (cluster: Cluster, number: number): boolean => cluster.processOf(number) !== undefined;
 const isPaused = (cluster: Cluster, number: number): boolean => cluster.processOf(number)?.isPaused === true;
-const signal =
-  (name: string) =>
-  (cluster: Cluster, number: number): string =>
-    `kill -${name} ${cluster.processOf(number)?.record.pid}`;
 
 export const FAULTS: Readonly<Record<FaultKind, Fault>> = {
   kill: {
     fits: isRunning,
     cause: (cluster, numbers) => Promise.all(numbers.map((number) => cluster.kill(number))),
     text: (servers) => `Killed ${servers}`,
-    command: signal("KILL"),
     silences: true,
   },
   stop: {
     fits: isRunning,
     cause: (cluster, numbers) => Promise.all(numbers.map((number) => cluster.stop(number))),
     text: (servers) => `Stopped ${servers}`,
-    command: signal("TERM"),
     silences: true,
   },
   start: {
@@ -50,7 +39,6 @@ export const FAULTS: Readonly<Record<FaultKind, Fault>> = {
       }
     },
     text: (servers) => `Started ${servers} again`,
-    command: (cluster, number) => `synod server "${cluster.plan.servers[number - 1]?.argument}" &`,
   },
   pause: {
     fits: (cluster, number) => isRunning(cluster, number) && !isPaused(cluster, number),
@@ -60,7 +48,6 @@ export const FAULTS: Readonly<Record<FaultKind, Fault>> = {
       }
     },
     text: (servers) => `Paused ${servers}`,
-    command: signal("STOP"),
     silences: true,
   },
   resume: {
@@ -71,7 +58,6 @@ export const FAULTS: Readonly<Record<FaultKind, Fault>> = {
       }
     },
     text: (servers) => `Resumed ${servers}`,
-    command: signal("CONT"),
   },
   "cut-off": {
     fits: () => true,
@@ -95,8 +81,8 @@ export const FAULTS: Readonly<Record<FaultKind, Fault>> = {
   },
 };
 
-/** In the order in which all faults are undone. */
-export const REMEDIES = ["resume", "reconnect", "restore-disk", "start"] as const satisfies readonly FaultKind[];
+/** What takes back a fault without starting a process. */
+export const REMEDIES = ["resume", "reconnect", "restore-disk"] as const satisfies readonly FaultKind[];
 
 export function isFaultKind(kind: string): kind is FaultKind {
   return Object.hasOwn(FAULTS, kind);

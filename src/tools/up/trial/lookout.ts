@@ -1,9 +1,10 @@
-/** Polls all servers for the coordinator and the members, for as long as that is needed. It waits for a slow server only to find the coordinator. */
+/** Polls the servers for their ids, the coordinator and the members. It waits for a slow server only to find the coordinator. */
 import { setTimeout as delay } from "node:timers/promises";
-import type { StatusResponse } from "../../../api/gen/admin_pb.ts";
+import type { Member, StatusResponse } from "../../../api/gen/admin_pb.ts";
 import { membersOf, newestOf } from "../../../api/operator/members.ts";
 import type { AdminClient } from "../../../connect/admin-client.ts";
 import type { Cluster } from "../cluster.ts";
+import type { PlannedServer } from "../plan.ts";
 
 const LOOK_EVERY_MS = 250;
 /** The wait for a status doubles while late answers hide the coordinator, and halves again. */
@@ -11,13 +12,13 @@ const STATUS_MS_MIN = 250;
 const STATUS_MS_MAX = 8000;
 
 export class Lookout {
-  /** The newest status of a coordinator, or else of the server with the newest membership; null before any answer. */
-  view: StatusResponse | null = null;
-  /** The Paxos address of the server that coordinates; empty if none does. */
-  coordinator = "";
+  /** The members as a coordinator has them, or else the server with the newest membership; empty while they are not known. */
+  members: readonly Member[] = [];
+  /** The id of the server that coordinates; 0 if none does. */
+  coordinator = 0;
   private readonly cluster: Cluster;
   private readonly client: AdminClient;
-  private isLooking = false;
+  private isClosed = false;
   private statusMs = STATUS_MS_MIN;
 
   constructor(cluster: Cluster, client: AdminClient) {
@@ -25,57 +26,66 @@ export class Lookout {
     this.client = client;
   }
 
-  /** Polls while `isWanted` holds, and calls `onLook` after each round. */
-  async watch(isWanted: () => boolean, onLook: () => void): Promise<void> {
-    if (this.isLooking) {
-      return; // the running loop continues
+  /** Until `close`, polls whenever `isWanted` holds, and calls `onLook` after each round. */
+  async watch(isWanted: () => boolean, onLook: () => Promise<void>): Promise<void> {
+    while (!this.isClosed) {
+      if (isWanted()) {
+        await this.look();
+        await onLook();
+      } else {
+        this.coordinator = 0; // without polling the value would go stale
+      }
+      await delay(LOOK_EVERY_MS, undefined, { ref: false });
     }
-    this.isLooking = true;
-    while (isWanted()) {
-      await this.look();
-      onLook();
-      await delay(LOOK_EVERY_MS);
-    }
-    this.isLooking = false;
-    this.coordinator = ""; // without polling the value would go stale
   }
 
-  /** The Paxos addresses of the members; empty while they are not known. */
-  get members(): readonly string[] {
-    return this.view === null ? [] : membersOf(this.view).map(({ paxosAddress }) => paxosAddress);
+  close(): void {
+    this.isClosed = true;
+    this.client.close();
   }
 
-  /** The id by which the page names the server at this Paxos address; 0 if it is not known. */
-  idAt(paxosAddress: string): number {
-    return Number(newestOf(this.view?.members ?? [], paxosAddress)?.replicaId ?? 0);
+  isMember(number: number): boolean {
+    return this.members.some(({ replicaId }) => Number(replicaId) === this.cluster.ids.get(number));
   }
 
-  /** Whether `synod up` has no server at this Paxos address: somebody has joined it by hand. */
-  isJoiner(paxosAddress: string): boolean {
-    return paxosAddress !== "" && !this.cluster.plan.servers.some((planned) => planned.paxosAddress === paxosAddress);
+  isRemoved(number: number): boolean {
+    return this.members.length > 0 && !this.isMember(number);
   }
 
   /** Asks once. */
   async look(): Promise<void> {
-    const asked = this.cluster.running.filter(({ isPaused }) => !isPaused);
-    const answers = await Promise.all(
-      asked.map(({ planned }) => this.client.status({ endpoint: planned.clientAddress, timeoutMs: this.statusMs }).catch(() => null)),
-    );
-    const known = answers.filter((answer) => answer !== null);
+    const { running, ids } = this.cluster;
+    const known: StatusResponse[] = [];
+    const silent: number[] = [];
+    const ask = async ({ number, clientAddress }: PlannedServer): Promise<void> => {
+      const status = await this.client.status({ endpoint: clientAddress, timeoutMs: this.statusMs }).catch(() => null);
+      // A server that was joined by hand may have the address.
+      if (status?.breakable && status.replicaId !== 0n) {
+        known.push(status);
+        ids.set(number, Number(status.replicaId));
+      } else {
+        silent.push(number);
+      }
+    };
+    await Promise.all(running.filter(({ isPaused }) => !isPaused).map(({ planned }) => ask(planned)));
     // A server that was cut off may briefly believe that it still coordinates, so the higher ballot wins.
     // Only the servers of `synod up` are asked. If a joiner coordinates, its followers speak for it.
     const [first] = known
-      .filter(({ role, blocked, coordinator }) => blocked === "" && (role === "coordinator" || this.isJoiner(coordinator)))
+      .filter((one) => one.blocked === "" && (one.role === "coordinator" || ![0, ...ids.values()].includes(coordinatorOf(one))))
       .sort((a, b) => roundOf(b) - roundOf(a));
     const [newest] = known.toSorted((a, b) => Number((b.configuration?.epoch ?? 0n) - (a.configuration?.epoch ?? 0n)));
-    const late = first === undefined ? asked.filter((_, index) => answers[index] === null) : [];
+    const late = first === undefined ? silent : [];
     this.statusMs = late.length > 0 ? Math.min(STATUS_MS_MAX, this.statusMs * 2) : Math.max(STATUS_MS_MIN, this.statusMs / 2);
-    if (late.some(({ planned }) => planned.paxosAddress === this.coordinator)) {
+    if (late.some((number) => ids.get(number) === this.coordinator)) {
       return; // it runs, and nobody has taken its place
     }
-    this.view = first ?? newest ?? this.view;
-    this.coordinator = this.isLooking ? (first?.coordinator ?? "") : "";
+    this.members = newest === undefined ? this.members : membersOf(first ?? newest);
+    this.coordinator = first === undefined ? 0 : coordinatorOf(first);
   }
+}
+
+function coordinatorOf({ members, coordinator }: StatusResponse): number {
+  return Number(newestOf(members, coordinator)?.replicaId ?? 0);
 }
 
 function roundOf({ ballot }: StatusResponse): number {

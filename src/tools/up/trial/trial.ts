@@ -18,8 +18,8 @@ import { messageOf } from "../../../base/errors.ts";
 import { MICROS_A_MILLI } from "../../../base/time.ts";
 import type { Caller } from "../../../client/calls/caller.ts";
 import type { AdminClient } from "../../../connect/admin-client.ts";
+import { EXIT_STATUS } from "../../../core/server/lifecycle/exit-status.ts";
 import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
-import { asTyped } from "../../../terminal/as-typed.ts";
 import { CliError } from "../../../terminal/errors.ts";
 import type { Cluster } from "../cluster.ts";
 import { describeEnding, type Ending, type ServerProcess } from "../server-process.ts";
@@ -40,10 +40,9 @@ const FAULT_MS_MAX = 3000;
 const now = (): number => performance.timeOrigin + performance.now();
 
 export class Trial {
+  readonly lookout: Lookout;
   private readonly cluster: Cluster;
-  private readonly url: string;
-  private readonly client: AdminClient;
-  private readonly lookout: Lookout;
+  private readonly scheme: string;
   private readonly costs = new Costs();
   private readonly latencies = new Latencies();
   private readonly history = new TrialHistory();
@@ -52,58 +51,74 @@ export class Trial {
   private wantedUntil = 0;
   private isAtWork = false;
 
-  /** `url`: that of a server, for the commands that the page shows. */
-  constructor(cluster: Cluster, { admin, caller }: { readonly admin: AdminClient; readonly caller: Caller }, url: string) {
+  /** `scheme`: "http" or "https", for the commands that the page shows. */
+  constructor(cluster: Cluster, { admin, caller }: { readonly admin: AdminClient; readonly caller: Caller }, scheme: string) {
     this.cluster = cluster;
-    this.url = url;
-    this.client = admin;
-    this.lookout = new Lookout(cluster, this.client);
+    this.scheme = scheme;
+    this.lookout = new Lookout(cluster, admin);
     this.writer = new Writer({
       servers: caller.settings.endpoints.map((endpoint) => caller.servers.connectionTo(endpoint)),
       history: this.history,
       isWanted: () => this.isWanted(),
       onAnswer: (ms) => this.onAnswer(ms),
     });
+    void this.lookout.watch(
+      () => this.needsLookout(),
+      () => this.onLook(),
+    );
   }
 
   /** Applies a fault to servers and records it. Throws `CliError` if a server's state does not allow it. */
   async cause(kind: FaultKind, numbers: readonly number[]): Promise<void> {
-    const { fits, cause, text, command } = FAULTS[kind];
+    const { fits, cause, text } = FAULTS[kind];
     const fitting = numbers.filter((number) => fits(this.cluster, number));
     if (fitting.length > 0) {
       const together = fitting.length > 1 && kind === "cut-off" ? " together" : "";
-      const hitsCoordinator = fitting.some((number) => this.paxosOf(number) === this.lookout.coordinator);
+      const hitsCoordinator = fitting.some((number) => this.idOf(number) === this.lookout.coordinator);
       const role = hitsCoordinator && fitting.length === 1 && kind !== "start" ? ", the coordinator" : "";
-      const commands = command === undefined ? [this.callOf(kind, fitting)] : fitting.map((number) => command(this.cluster, number));
-      this.costs.note(now(), `${text(`${this.namesOf(fitting)}${role}`)}${together}`, commands, impactOf(kind, hitsCoordinator));
+      const command = this.commandOf(kind, fitting);
+      this.costs.note(now(), `${text(`${this.namesOf(fitting)}${role}`)}${together}`, command, impactOf(kind, hitsCoordinator));
     }
     await cause(this.cluster, numbers);
   }
 
-  /** Records an unexpected exit, such as a kill from a shell. */
+  /** Records an unexpected exit, such as a kill from a shell. The end of a removed server is no fault. */
   noteEnd({ planned }: ServerProcess, ending: Ending): void {
-    const isCoordinator = planned.paxosAddress === this.lookout.coordinator;
-    const name = `Server ${this.idOf(planned.number)}${isCoordinator ? ", the coordinator," : ""}`;
-    this.costs.note(now(), `${name} ${describeEnding(ending)}`, [], isCoordinator ? "ousts" : "other");
+    if (ending.code !== EXIT_STATUS.halted) {
+      const id = this.idOf(planned.number);
+      const isCoordinator = id === this.lookout.coordinator;
+      const name = `Server ${id}${isCoordinator ? ", the coordinator," : ""}`;
+      this.costs.note(now(), `${name} ${describeEnding(ending)}`, "", isCoordinator ? "ousts" : "other");
+    }
   }
 
   /** Takes back all faults, and starts the members that do not run. A removed server would only end again. */
-  async undo(): Promise<void> {
+  private async undo(): Promise<void> {
     await this.lookout.look();
-    const { members } = this.lookout;
-    const isRemoved = (number: number): boolean => members.length > 0 && !members.includes(this.paxosOf(number));
-    const needs = (kind: FaultKind, number: number): boolean =>
-      FAULTS[kind].fits(this.cluster, number) && !(kind === "start" && isRemoved(number));
-    const numbers = this.cluster.plan.servers.map(({ number }) => number);
-    const todo = REMEDIES.map((kind) => ({ kind, servers: numbers.filter((number) => needs(kind, number)) })).filter(
-      ({ servers }) => servers.length > 0,
-    );
-    if (todo.length > 0) {
-      this.costs.note(now(), "Undid everything", [this.callOf("undo", [])], "mends");
+    const ended = this.fitting("start").filter((number) => !this.lookout.isRemoved(number));
+    if (ended.length > 0 || this.hasFaults()) {
+      this.costs.note(now(), "Undid everything", this.commandOf("undo", []), "mends");
     }
-    for (const { kind, servers } of todo) {
-      await FAULTS[kind].cause(this.cluster, servers);
+    await this.takeBack(() => true);
+    await FAULTS.start.cause(this.cluster, ended);
+  }
+
+  private async takeBack(isMeant: (number: number) => boolean): Promise<void> {
+    for (const kind of REMEDIES) {
+      const numbers = this.fitting(kind).filter(isMeant);
+      if (numbers.length > 0) {
+        await FAULTS[kind].cause(this.cluster, numbers);
+      }
     }
+  }
+
+  /** The servers at which `kind` would change something. */
+  private fitting(kind: FaultKind): readonly number[] {
+    return this.cluster.plan.servers.map(({ number }) => number).filter((number) => FAULTS[kind].fits(this.cluster, number));
+  }
+
+  private hasFaults(): boolean {
+    return REMEDIES.some((kind) => this.fitting(kind).length > 0);
   }
 
   /** Answers a call of synod.Trial. */
@@ -138,7 +153,7 @@ export class Trial {
   close(): void {
     this.wantedUntil = 0;
     this.writer.close();
-    this.client.close();
+    this.lookout.close();
   }
 
   private async onFault(kind: string, servers: readonly number[]): Promise<ApiError | undefined> {
@@ -156,20 +171,19 @@ export class Trial {
     if (servers.length === 0 || servers.some((number) => number < 1 || number > count)) {
       return { status: GRPC_STATUS.INVALID_ARGUMENT, text: `Name the servers, from 1 to ${count}.` };
     }
-    if (this.isAtWork && this.lookout.coordinator === "") {
+    if (this.lookout.coordinator === 0) {
       // The page has statuses of its own, and may know the coordinator first.
       await this.lookout.look();
-      this.onLook();
+      await this.onLook();
     }
     const fitting = servers.filter((number) => FAULTS[kind].fits(this.cluster, number));
     if (fitting.length === 0) {
       return { status: GRPC_STATUS.FAILED_PRECONDITION, text: `${kind} changes nothing at ${this.namesOf(servers)}.` };
     }
-    const left = this.cluster.running.filter(({ isPaused, planned }) => !isPaused && !fitting.includes(planned.number));
-    if (FAULTS[kind].silences && left.length === 0) {
+    if (FAULTS[kind].silences && this.answering(fitting) === undefined) {
       return {
         status: GRPC_STATUS.FAILED_PRECONDITION,
-        text: "This page needs one server that answers. Bring another one back first.",
+        text: "This page needs one running server of synod up. Bring another one back first.",
       };
     }
     await this.cause(kind, fitting);
@@ -188,20 +202,24 @@ export class Trial {
     }
     this.isAtWork = true;
     this.costs.writes(now(), true);
-    void this.lookout.watch(
-      () => this.isAtWork,
-      () => this.onLook(),
-    );
     void this.writer.write().then(() => {
       this.isAtWork = false;
       this.costs.writes(now(), false);
     });
   }
 
-  private onLook(): void {
+  /** Without the page too: a server with a fault may be removed, and one that is no member may be about to get a new id. */
+  private needsLookout(): boolean {
+    return this.isAtWork || this.hasFaults() || this.cluster.running.some(({ planned }) => !this.lookout.isMember(planned.number));
+  }
+
+  private async onLook(): Promise<void> {
     const { lookout, cluster } = this;
-    this.costs.coordinates(lookout.coordinator === "" ? "" : `server ${lookout.idAt(lookout.coordinator)}`, now());
-    const joiners = lookout.members.filter((address) => lookout.isJoiner(address));
+    this.costs.coordinates(lookout.coordinator === 0 ? "" : `server ${lookout.coordinator}`, now());
+    // A removed server ends only once it hears of its removal.
+    await this.takeBack((number) => lookout.coordinator !== 0 && lookout.isRemoved(number));
+    const planned = cluster.plan.servers.map(({ paxosAddress }) => paxosAddress);
+    const joiners = lookout.members.map(({ paxosAddress }) => paxosAddress).filter((address) => !planned.includes(address));
     if (joiners.join() !== cluster.faults.joiners.join()) {
       cluster.changeFaults((faults) => {
         faults.joiners = joiners;
@@ -237,8 +255,7 @@ export class Trial {
         number: BigInt(number),
         atMs: BigInt(Math.round(atMs)),
         gapFromMs: BigInt(Math.round(gap.fromMs)),
-        gapUs: Math.round(gap.ms * MICROS_A_MILLI),
-        commands: cost.commands.map((command) => asTyped(command)),
+        gapMs: gap.ms,
       })),
       slowestUs: [...slowestUs],
       firstPiece: BigInt(first),
@@ -246,38 +263,36 @@ export class Trial {
   }
 
   private serverOf(number: number): MessageInitShape<typeof TrialServerSchema> {
-    const server = this.cluster.plan.servers[number - 1];
     const running = this.cluster.processOf(number);
     return {
       number,
-      clientAddress: server?.clientAddress ?? "",
+      replicaId: this.idOf(number),
       process: running === undefined ? "ended" : running.isPaused ? "paused" : "running",
       cutOff: this.cluster.faults.isCutOff(number),
       slowDisk: this.cluster.faults.isSlow(number),
-      paxosAddress: this.paxosOf(number),
       side: this.cluster.faults.sideOf(number),
     };
   }
 
-  private paxosOf(number: number): string {
-    return this.cluster.plan.servers[number - 1]?.paxosAddress ?? "";
-  }
-
   /** The page names servers by their ids. These differ from the numbers once a server has joined anew. */
   private idOf(number: number): number {
-    return this.lookout.idAt(this.paxosOf(number)) || number;
+    return this.cluster.ids.get(number) ?? number;
   }
 
   private namesOf(numbers: readonly number[]): string {
     return serversText(numbers.map((number) => this.idOf(number)));
   }
 
-  /** The call that does the same, for a shell, at a server that answers now. */
-  private callOf(kind: string, servers: readonly number[]): string {
-    const body = JSON.stringify({ kind, servers });
-    const answering = this.cluster.running.find(({ isPaused }) => !isPaused)?.planned.clientAddress;
-    const url = answering === undefined ? this.url : `${new URL(this.url).protocol}//${answering}`;
-    return `curl -H "authorization: Bearer $TOKEN" -d '${body}' ${url}/synod/Trial/Fault`;
+  /** The client address of a server that runs, is not paused, and is not among `except`. */
+  private answering(except: readonly number[]): string | undefined {
+    return this.cluster.running.find(({ isPaused, planned }) => !isPaused && !except.includes(planned.number))?.planned.clientAddress;
+  }
+
+  /** The same call for a shell. It names no process, since another program may have its pid by then. It waits for a server that starts. */
+  private commandOf(kind: FaultKind | "undo", servers: readonly number[]): string {
+    const address = this.answering(kind !== "undo" && FAULTS[kind].silences ? servers : []);
+    const request = `-H "authorization: Bearer $TOKEN" -d '${JSON.stringify({ kind, servers })}'`;
+    return address === undefined ? "" : `curl --retry 5 --retry-connrefused ${request} ${this.scheme}://${address}/synod/Trial/Fault`;
   }
 }
 
