@@ -172,7 +172,7 @@ export type Writes = Message<"synod.Writes"> & {
   evidence: string;
 
   /**
-   * How long no write of the client has been answered, if that is long enough to report.
+   * How long no write of the client has been answered.
    *
    * @generated from field: uint32 waits_ms = 7;
    */

@@ -26,8 +26,8 @@ export type Access = {
   readonly secret: string;
   /** The file of the secret; undefined if a variable holds it. */
   readonly secretFile: string | undefined;
-  /** Whether the servers take clients without TLS. */
-  readonly plainText: boolean;
+  /** "http" if the servers take clients without TLS. */
+  readonly scheme: "http" | "https";
   /** To be saved for the next `up`. */
   readonly protection: Protection;
 };
@@ -51,9 +51,8 @@ export async function prepareAccess({ servers }: UpPlan, saved: Protection | und
   checkFilesExist(resolved);
   const { plainText, secret, secretFile } = resolved.config;
   const protection = protectionOf(resolved.shown);
-  return secret === null
-    ? { secret: openSecret(secretFile), secretFile, plainText, protection }
-    : { secret, secretFile: undefined, plainText, protection };
+  const scheme = plainText ? "http" : "https";
+  return { secret: secret ?? openSecret(secretFile), secretFile: secret === null ? secretFile : undefined, scheme, protection };
 }
 
 /** The options of a client that follows a rotation of the secret, as the servers do. */
@@ -67,10 +66,10 @@ export async function hasUsers(caller: Caller): Promise<boolean> {
 }
 
 /** The flags that commands in another terminal need. They find a cluster in the usual directory, and for its TLS the usual secret. */
-export function clientFlags({ servers, dataDirShown }: UpPlan, { plainText, secretFile }: Access, areUsersOn: boolean): string {
+export function clientFlags({ servers, dataDirShown }: UpPlan, { scheme, secretFile }: Access, areUsersOn: boolean): string {
   const isFound = dataDirShown === DEFAULT_DATA_DIR;
   const endpoints = isFound ? "" : ` --endpoints ${shellWord(servers.map(({ clientAddress }) => clientAddress).join())}`;
-  if (plainText ? !areUsersOn : isFound && (secretFile ?? usualSecretFile()) === usualSecretFile()) {
+  if (scheme === "http" ? !areUsersOn : isFound && (secretFile ?? usualSecretFile()) === usualSecretFile()) {
     return endpoints;
   }
   return `${endpoints} ${secretFile === undefined ? "--user root" : `--secret-file ${shellWord(secretFile)}`}`;

@@ -5,6 +5,7 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { present } from "../../base/assert.ts";
 import { messageOf } from "../../base/errors.ts";
 import { EXIT_STATUS } from "../../core/server/lifecycle/exit-status.ts";
 import { GRPC_STATUS } from "../../grpc/terms/status.ts";
@@ -73,14 +74,13 @@ export class Cluster {
     }
   }
 
-  /** Starts server `number`. Throws `CliError` if it is running or does not exist. */
-  start(number: number): ServerProcess {
-    const planned = this.planned(number);
-    const process = this.processes.get(number);
-    if (process?.isRunning === true) {
+  /** Starts server `number`. Throws `CliError` if it is running. */
+  start(number: number): void {
+    const process = this.processOf(number);
+    if (process !== undefined) {
       throw badInput(`server ${number} is already running (process ${process.record.pid})`, `STOP ${number}, or KILL ${number}`);
     }
-    return this.launch(planned);
+    this.launch(present(this.plan.servers[number - 1], "the server is planned"));
   }
 
   /** Ends server `number` at once, as a crash would. */
@@ -93,16 +93,6 @@ export class Cluster {
   /** Stops server `number` gracefully; kills it if that takes too long. */
   async stop(number: number): Promise<Ending> {
     return stopOne(this.runningServer(number));
-  }
-
-  /** Pauses or resumes server `number`. */
-  pause(number: number, isPaused: boolean): void {
-    const server = this.runningServer(number);
-    if (isPaused) {
-      server.pause();
-    } else {
-      server.resume();
-    }
   }
 
   /** Changes the injected faults, and sends them to the servers. */
@@ -136,14 +126,14 @@ export class Cluster {
   describe(): string {
     return this.plan.servers
       .map((planned) => {
-        const server = this.processes.get(planned.number);
-        const state = server?.isRunning === true ? `process ${server.record.pid}${server.isPaused ? ", paused" : ""}` : "not running";
+        const server = this.processOf(planned.number);
+        const state = server === undefined ? "not running" : `process ${server.record.pid}${server.isPaused ? ", paused" : ""}`;
         return `${planned.number}  ${planned.clientAddress}  ${planned.paxosAddress}  ${state}`;
       })
       .join("\n");
   }
 
-  private launch(planned: PlannedServer): ServerProcess {
+  private launch(planned: PlannedServer): void {
     // Founders get their directories together. So a server without one has lost it, may have been removed too, and needs `join`.
     if (!this.plan.servers.some(hasDirectory)) {
       this.plan.servers.forEach(makeDirectory);
@@ -170,7 +160,6 @@ export class Cluster {
           text: `Its end was not recorded: ${messageOf(error)}`,
         }),
       );
-    return server;
   }
 
   private save(): void {
@@ -178,19 +167,9 @@ export class Cluster {
     writeUpFile(this.plan.dataDir, servers);
   }
 
-  private planned(number: number): PlannedServer {
-    const planned = this.plan.servers.find((one) => one.number === number);
-    if (planned === undefined) {
-      const count = this.plan.servers.length;
-      throw badInput(`there is no server ${number}; servers are numbered from 1 to ${count}`, "SERVERS");
-    }
-    return planned;
-  }
-
   private runningServer(number: number): ServerProcess {
-    this.planned(number);
-    const server = this.processes.get(number);
-    if (server?.isRunning !== true) {
+    const server = this.processOf(number);
+    if (server === undefined) {
       throw badInput(`server ${number} is not running`, `START ${number}`);
     }
     return server;

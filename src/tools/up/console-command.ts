@@ -6,7 +6,7 @@ import type { ReplCommand } from "../prompt/interpreter.ts";
 import type { Access } from "./access.ts";
 
 /** The link leads to a server that has just answered. */
-export function consoleCommand(client: AdminClient, { plainText, secret }: Access): ReplCommand {
+export function consoleCommand(client: AdminClient, { scheme, secret }: Access): ReplCommand {
   return {
     name: "CONSOLE",
     usage: "CONSOLE",
@@ -15,7 +15,7 @@ export function consoleCommand(client: AdminClient, { plainText, secret }: Acces
     wordsMax: 0,
     run: async () => {
       const { clientAddress, clusterId } = await client.status();
-      return newWebAddress(`${plainText ? "http" : "https"}://${clientAddress}`, secret, clusterId);
+      return newWebAddress(`${scheme}://${clientAddress}`, secret, clusterId);
     },
   };
 }

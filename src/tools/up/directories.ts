@@ -1,7 +1,6 @@
 /** Makes directories for `synod up`. It must never hang, and never remove one. */
-import { mkdirSync, statSync } from "node:fs";
+import { existsSync, mkdirSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { codeOf } from "../../base/errors.ts";
 
 /**
  * Creates the directory and its parents, or throws the system's error. It works one level at a time, because Node's recursive mkdir loops
@@ -9,7 +8,7 @@ import { codeOf } from "../../base/errors.ts";
  */
 export function makeDirectories(directory: string, mode?: number): void {
   const levels = [directory];
-  for (let above = dirname(directory); isMissing(above); above = dirname(above)) {
+  for (let above = dirname(directory); !existsSync(above); above = dirname(above)) {
     levels.unshift(above);
   }
   for (const level of levels) {
@@ -20,15 +19,6 @@ export function makeDirectories(directory: string, mode?: number): void {
         throw error;
       }
     }
-  }
-}
-
-function isMissing(path: string): boolean {
-  try {
-    statSync(path);
-    return false;
-  } catch (error) {
-    return codeOf(error) === "ENOENT";
   }
 }
 

@@ -63,7 +63,7 @@ export class ServerProcess {
       detached: true,
       env: { SYNOD_LOG_FORMAT: "pretty", SYNOD_FOUNDING_WAIT_MS: "0", ...process.env, ...UP_MARK },
     });
-    this.tell({ kind: "faults", faults });
+    this.changeFaults(faults);
     this.child.on("message", (said: ToSupervisor) => {
       if (said.kind === "warning") {
         onWarning(said);

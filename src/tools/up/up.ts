@@ -75,7 +75,7 @@ export async function runUp(job: Job): Promise<number> {
     }
   });
   const options = { endpoints: plan.servers.map((server) => server.clientAddress), ...secretOptions(access) };
-  const trial = new Trial(cluster, { admin: await job.dialAdmin(options), caller: job.dial(options) }, access.plainText ? "http" : "https");
+  const trial = new Trial(cluster, await job.dialAdmin(options), job.dial(options), access.scheme);
   cluster.answer = trial.answer;
   cluster.onWarning = warningsOnce((text) => reports.warn(asTyped(harmless(text))));
   const trace = new Trace(plan);
@@ -84,7 +84,7 @@ export async function runUp(job: Job): Promise<number> {
   let exitCode: number = EXIT.ok;
   try {
     await printText(`${intro(plan, isResumed)}\n${keptText(plan, flags)}`);
-    cluster.startAll(access.plainText ? "" : "https://");
+    cluster.startAll(access.scheme === "http" ? "" : "https://");
     await reportAgreement(cluster, { job, options, access, trace }, AbortSignal.any([stops.asked.signal, ended.signal]));
     if (!stops.asked.signal.aborted && !ended.signal.aborted) {
       trace.follow((text) => reports.announce(harmless(text)));
@@ -161,7 +161,7 @@ async function reportAgreement(cluster: Cluster, { job, options, access, trace }
   await printText(election.length === 0 ? "" : `The first election, as its winner saw it:\n${election.join("\n")}\n\n`);
   if (coordinator !== undefined) {
     const { clientAddress, clusterId, access: checks } = firstMemberOf(rows, coordinator);
-    const web = webAddress(`${access.plainText ? "http" : "https"}://${clientAddress}`, access.secret, clusterId);
+    const web = webAddress(`${access.scheme}://${clientAddress}`, access.secret, clusterId);
     const flags = clientFlags(cluster.plan, access, await hasUsers(job.dial(options)));
     await printText(`${describeReady(coordinator, web, cluster.plan, flags)}${browserNeeds(checks)}\n`);
     return;

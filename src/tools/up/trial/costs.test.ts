@@ -24,7 +24,7 @@ test("a takeover is told with the while in which nothing was answered, counted f
   costs.answered(1040, 38);
   costs.answered(1043, 1);
   assert.deepEqual(tell(costs, 1050), ["Killed server 1: Server 3 took over. No write for 38 ms."]);
-  assert.deepEqual(costs.list(1050)[0]?.gap, { fromMs: 1002, ms: 38 });
+  assert.partialDeepStrictEqual(costs.list(1050)[0], { gapFromMs: 1002n, gapMs: 38 });
   assert.equal(costs.list(1073)[0]?.isOpen, false, "a shorter while that goes on is not the cost");
 });
 
@@ -40,7 +40,7 @@ test("a longer gap that begins later does not hide that of the fault", () => {
   assert.deepEqual(tell(costs, 4856), [told], "while it lasts");
   costs.answered(4856, 236);
   assert.deepEqual(tell(costs, 4857), [told]);
-  assert.deepEqual(costs.list(4857)[0]?.gap, { fromMs: 1003, ms: 148 });
+  assert.partialDeepStrictEqual(costs.list(4857)[0], { gapFromMs: 1003n, gapMs: 148 });
 });
 
 test("a fault that stops nothing is told by the slowest write, and what comes after the next fault is not its cost", () => {
@@ -75,6 +75,14 @@ test("an undo is not charged with an outage that has only just begun", () => {
   costs.note(1100, "Undid everything", "", "mends");
   costs.answered(3000, 2000);
   assert.equal(tell(costs, 3001)[1], "Killed three: No write for 2.0 s.");
+});
+
+test("nor is a fault that comes before another server has taken over", () => {
+  const costs = writing();
+  costs.note(1000, "Killed the coordinator", "", "ousts");
+  costs.note(1100, "Killed another", "");
+  costs.answered(3000, 2000);
+  assert.equal(tell(costs, 3001)[1], "Killed the coordinator: No write for 2.0 s.");
 });
 
 test("without a client nothing is said of its writes, and old faults go", () => {

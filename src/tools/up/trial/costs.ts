@@ -2,6 +2,7 @@
  * The cost of each fault: the gap between answered writes that began with it, and whether another server took over. It sees only the
  * writing client's answers, so it must never call a fault harmless while that client did not run.
  */
+import type { Cost as CostMessage } from "../../../api/gen/trial_pb.ts";
 import { millisText } from "../../../base/quantities.ts";
 
 /** A gap is a fault's own if it begins within this time: a few answers may still be on their way. Milliseconds. */
@@ -15,29 +16,23 @@ const GAP_MS_MIN = 20;
 /** A fault that comes after this long without a write has not stopped the writes. Milliseconds. */
 const STOPPED_MS = 500;
 
-/** A fault as a person sees it. Times are milliseconds since 1970. */
-export type Cost = {
-  readonly number: number;
-  readonly atMs: number;
-  readonly cause: string;
-  readonly result: string;
-  readonly command: string;
-  /** The longest gap between answered writes that began with the fault. */
-  readonly gap: { readonly fromMs: number; readonly ms: number };
-  readonly isOpen: boolean;
-};
+type Cost = Omit<CostMessage, "$typeName">;
+/** A time without an answered write. `fromMs` is in milliseconds since 1970. */
+type Gap = { readonly fromMs: number; readonly ms: number };
 
 /** What a fault does that can lead to another coordinator: it `ousts` the present one, or it `mends` a cluster that may have none. */
 export type Impact = "ousts" | "mends" | "other";
 
-type Entry = Pick<Cost, "number" | "atMs" | "cause" | "command"> & {
+type Entry = Pick<Cost, "number" | "cause" | "command"> & {
+  readonly atMs: number;
   /** Whether the client ran when the fault came. */
   readonly isWatched: boolean;
   /** Whether it came during an outage. That remains the cost of the fault with which it began. */
   readonly isInOutage: boolean;
-  gap: Cost["gap"];
+  /** The longest gap that began with the fault. */
+  gap: Gap;
   /** The longest gap that began later. */
-  later: Cost["gap"];
+  later: Gap;
   slowestMs: number;
   successor: string;
   /** Whether the client stopped before `gap` was over. */
@@ -47,7 +42,7 @@ type Entry = Pick<Cost, "number" | "atMs" | "cause" | "command"> & {
 export class Costs {
   /** The newest last. */
   private readonly entries: Entry[] = [];
-  private count = 0;
+  private count = 0n;
   private lastAnswerMs = 0;
   private isWriting = false;
   /** The newest fault, until the client stops. During an outage, all faults since it began. */
@@ -60,8 +55,8 @@ export class Costs {
 
   /** A fault happened. `command` would cause it again. */
   note(atMs: number, cause: string, command: string, impact: Impact = "other"): void {
-    const mendsGap = impact === "mends" && this.measured.some((entry) => this.isOpen(entry, atMs));
-    const isInOutage = mendsGap || this.waitedMs(atMs) >= STOPPED_MS;
+    const isRecovering = impact === "mends" || this.awaiting !== undefined;
+    const isInOutage = this.waitedMs(atMs) >= STOPPED_MS || (isRecovering && this.measured.some((entry) => this.isOpen(entry, atMs)));
     this.lengthen(atMs);
     const gap = { fromMs: atMs, ms: 0 };
     const outcome = { isWatched: this.isWriting, isInOutage, gap, later: gap, slowestMs: 0, successor: "", isCutShort: false };
@@ -119,22 +114,16 @@ export class Costs {
   }
 
   /** The newest first. */
-  list(nowMs: number): readonly Cost[] {
+  list(nowMs: number): Cost[] {
     return this.entries.toReversed().map((entry) => {
       const waited = this.gapOf(entry, nowMs);
       const isOpen = this.isOpen(entry, nowMs);
       const later = this.isWaiting(entry) && !isOwn(entry, waited) ? longer(entry.later, waited) : entry.later;
       const { number, atMs, cause, command } = entry;
       const gap = isOpen ? waited : entry.gap;
-      return {
-        number,
-        atMs,
-        cause,
-        command,
-        gap,
-        isOpen,
-        result: `${resultOf(entry, gap, isOpen)}${laterText(entry, later)}`.trimStart(),
-      };
+      const result = `${resultOf(entry, gap, isOpen)}${laterText(entry, later)}`.trimStart();
+      const times = { atMs: BigInt(Math.round(atMs)), gapFromMs: BigInt(Math.round(gap.fromMs)), gapMs: gap.ms };
+      return { number, cause, command, result, isOpen, ...times };
     });
   }
 
@@ -157,27 +146,27 @@ export class Costs {
     }
   }
 
-  private gapOf({ atMs }: Entry, endMs: number): Cost["gap"] {
+  private gapOf({ atMs }: Entry, endMs: number): Gap {
     const fromMs = Math.max(atMs, this.lastAnswerMs);
     return { fromMs, ms: Math.max(0, endMs - fromMs) };
   }
 }
 
-function isOwn({ atMs, isInOutage }: Entry, { fromMs }: Cost["gap"]): boolean {
+function isOwn({ atMs, isInOutage }: Entry, { fromMs }: Gap): boolean {
   return isInOutage ? fromMs === atMs : fromMs < atMs + OWN_MS;
 }
 
-function laterText({ atMs, gap }: Entry, { fromMs, ms }: Cost["gap"]): string {
+function laterText({ atMs, gap }: Entry, { fromMs, ms }: Gap): string {
   return ms > Math.max(GAP_MS_MIN, gap.ms)
     ? ` A gap of ${millisText(ms)} began ${millisText(fromMs - atMs)} later, and may have another cause.`
     : "";
 }
 
-function longer(a: Cost["gap"], b: Cost["gap"]): Cost["gap"] {
+function longer(a: Gap, b: Gap): Gap {
   return b.ms > a.ms ? b : a;
 }
 
-function resultOf({ successor, isWatched, isInOutage, isCutShort, slowestMs }: Entry, gap: Cost["gap"], isOpen: boolean): string {
+function resultOf({ successor, isWatched, isInOutage, isCutShort, slowestMs }: Entry, gap: Gap, isOpen: boolean): string {
   if (!isWatched) {
     return "Not measured: the test client runs only while this view is open.";
   }

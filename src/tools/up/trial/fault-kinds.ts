@@ -1,5 +1,4 @@
 /** The faults that users can cause from the prompt of `synod up` and from the web page. */
-import { joined } from "../../../base/quantities.ts";
 import type { Cluster } from "../cluster.ts";
 import { SLOW_DISK_MS } from "../faults.ts";
 
@@ -17,46 +16,38 @@ export type Fault = {
 
 const isRunning = (cluster: Cluster, number: number): boolean => cluster.processOf(number) !== undefined;
 const isPaused = (cluster: Cluster, number: number): boolean => cluster.processOf(number)?.isPaused === true;
+const atEach =
+  (act: (cluster: Cluster, number: number) => unknown): Fault["cause"] =>
+  (cluster, numbers) =>
+    Promise.all(numbers.map((number) => act(cluster, number)));
 
 export const FAULTS: Readonly<Record<FaultKind, Fault>> = {
   kill: {
     fits: isRunning,
-    cause: (cluster, numbers) => Promise.all(numbers.map((number) => cluster.kill(number))),
+    cause: atEach((cluster, number) => cluster.kill(number)),
     text: (servers) => `Killed ${servers}`,
     silences: true,
   },
   stop: {
     fits: isRunning,
-    cause: (cluster, numbers) => Promise.all(numbers.map((number) => cluster.stop(number))),
+    cause: atEach((cluster, number) => cluster.stop(number)),
     text: (servers) => `Stopped ${servers}`,
     silences: true,
   },
   start: {
     fits: (cluster, number) => !isRunning(cluster, number),
-    cause: async (cluster, numbers) => {
-      for (const number of numbers) {
-        cluster.start(number);
-      }
-    },
+    cause: atEach((cluster, number) => cluster.start(number)),
     text: (servers) => `Started ${servers} again`,
   },
   pause: {
     fits: (cluster, number) => isRunning(cluster, number) && !isPaused(cluster, number),
-    cause: async (cluster, numbers) => {
-      for (const number of numbers) {
-        cluster.pause(number, true);
-      }
-    },
+    cause: atEach((cluster, number) => cluster.processOf(number)?.pause()),
     text: (servers) => `Paused ${servers}`,
     silences: true,
   },
   resume: {
     fits: isPaused,
-    cause: async (cluster, numbers) => {
-      for (const number of numbers) {
-        cluster.pause(number, false);
-      }
-    },
+    cause: atEach((cluster, number) => cluster.processOf(number)?.resume()),
     text: (servers) => `Resumed ${servers}`,
   },
   "cut-off": {
@@ -72,7 +63,7 @@ export const FAULTS: Readonly<Record<FaultKind, Fault>> = {
   "slow-disk": {
     fits: ({ faults }, number) => !faults.isSlow(number),
     cause: async (cluster, numbers) => cluster.changeFaults((faults) => faults.slowDisk(numbers, true)),
-    text: (servers) => `Slowed the disk of ${servers} to ${SLOW_DISK_MS} ms a write`,
+    text: (servers) => `Slowed the disk of ${servers} by ${SLOW_DISK_MS} ms a write`,
   },
   "restore-disk": {
     fits: ({ faults }, number) => faults.isSlow(number),
@@ -86,9 +77,4 @@ export const REMEDIES = ["resume", "reconnect", "restore-disk"] as const satisfi
 
 export function isFaultKind(kind: string): kind is FaultKind {
   return Object.hasOwn(FAULTS, kind);
-}
-
-/** `server 1`, `servers 1 and 2`, `servers 1, 3 and 4`. */
-export function serversText(numbers: readonly number[]): string {
-  return `${numbers.length < 2 ? "server" : "servers"} ${joined(numbers.map(String))}`;
 }

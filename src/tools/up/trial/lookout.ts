@@ -1,6 +1,7 @@
 /** Polls the servers for their ids, the coordinator and the members. It waits for a slow server only to find the coordinator. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { Member, StatusResponse } from "../../../api/gen/admin_pb.ts";
+import { newest } from "../../../api/operator/diagnosis.ts";
 import { membersOf, newestOf } from "../../../api/operator/members.ts";
 import type { AdminClient } from "../../../connect/admin-client.ts";
 import type { Cluster } from "../cluster.ts";
@@ -12,7 +13,7 @@ const STATUS_MS_MIN = 250;
 const STATUS_MS_MAX = 8000;
 
 export class Lookout {
-  /** The members as a coordinator has them, or else the server with the newest membership; empty while they are not known. */
+  /** The members as a coordinator has them, or else the most advanced server; empty while they are not known. */
   members: readonly Member[] = [];
   /** The id of the server that coordinates; 0 if none does. */
   coordinator = 0;
@@ -73,13 +74,13 @@ export class Lookout {
     const [first] = known
       .filter((one) => one.blocked === "" && (one.role === "coordinator" || ![0, ...ids.values()].includes(coordinatorOf(one))))
       .sort((a, b) => roundOf(b) - roundOf(a));
-    const [newest] = known.toSorted((a, b) => Number((b.configuration?.epoch ?? 0n) - (a.configuration?.epoch ?? 0n)));
     const late = first === undefined ? silent : [];
     this.statusMs = late.length > 0 ? Math.min(STATUS_MS_MAX, this.statusMs * 2) : Math.max(STATUS_MS_MIN, this.statusMs / 2);
     if (late.some((number) => ids.get(number) === this.coordinator)) {
       return; // it runs, and nobody has taken its place
     }
-    this.members = newest === undefined ? this.members : membersOf(first ?? newest);
+    const view = first ?? newest(known);
+    this.members = view === undefined ? this.members : membersOf(view);
     this.coordinator = first === undefined ? 0 : coordinatorOf(first);
   }
 }

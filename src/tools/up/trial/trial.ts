@@ -3,8 +3,9 @@
  * is open, and reports the results. It must never let the page take down the last server that could undo a fault.
  */
 
-import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import {
+  type FaultRequest,
   FaultRequestSchema,
   FaultResponseSchema,
   ProgressRequestSchema,
@@ -15,16 +16,16 @@ import {
 } from "../../../api/gen/trial_pb.ts";
 import type { ApiError } from "../../../api/rpc/terms/synod-errors.ts";
 import { messageOf } from "../../../base/errors.ts";
+import { joined } from "../../../base/quantities.ts";
 import { MICROS_A_MILLI } from "../../../base/time.ts";
 import type { Caller } from "../../../client/calls/caller.ts";
 import type { AdminClient } from "../../../connect/admin-client.ts";
 import { EXIT_STATUS } from "../../../core/server/lifecycle/exit-status.ts";
 import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
-import { CliError } from "../../../terminal/errors.ts";
 import type { Cluster } from "../cluster.ts";
 import { describeEnding, type Ending, type ServerProcess } from "../server-process.ts";
 import { Costs, type Impact } from "./costs.ts";
-import { FAULTS, type FaultKind, isFaultKind, REMEDIES, serversText } from "./fault-kinds.ts";
+import { FAULTS, type FaultKind, isFaultKind, REMEDIES } from "./fault-kinds.ts";
 import { Latencies } from "./latencies.ts";
 import { Lookout } from "./lookout.ts";
 import { TrialHistory } from "./trial-history.ts";
@@ -32,8 +33,6 @@ import { Writer } from "./writer.ts";
 
 /** How long the client keeps writing after the page's last request. Milliseconds. */
 const WANTED_MS = 3000;
-/** A wait for the next answered write is reported after this time. Milliseconds. */
-const WAIT_MS_MIN = 100;
 /** An older request for a fault is refused. Milliseconds. */
 const FAULT_MS_MAX = 3000;
 
@@ -52,15 +51,19 @@ export class Trial {
   private isAtWork = false;
 
   /** `scheme`: "http" or "https", for the commands that the page shows. */
-  constructor(cluster: Cluster, { admin, caller }: { readonly admin: AdminClient; readonly caller: Caller }, scheme: string) {
+  constructor(cluster: Cluster, admin: AdminClient, caller: Caller, scheme: string) {
     this.cluster = cluster;
     this.scheme = scheme;
     this.lookout = new Lookout(cluster, admin);
     this.writer = new Writer({
       servers: caller.settings.endpoints.map((endpoint) => caller.servers.connectionTo(endpoint)),
       history: this.history,
-      isWanted: () => this.isWanted(),
-      onAnswer: (ms) => this.onAnswer(ms),
+      isWanted: () => now() < this.wantedUntil,
+      onAnswer: (ms) => {
+        this.answered++;
+        this.latencies.answered(now(), ms);
+        this.costs.answered(now(), ms);
+      },
     });
     void this.lookout.watch(
       () => this.needsLookout(),
@@ -70,8 +73,8 @@ export class Trial {
 
   /** Applies a fault to servers and records it. Throws `CliError` if a server's state does not allow it. */
   async cause(kind: FaultKind, numbers: readonly number[]): Promise<void> {
-    const { fits, cause, text } = FAULTS[kind];
-    const fitting = numbers.filter((number) => fits(this.cluster, number));
+    const { cause, text } = FAULTS[kind];
+    const fitting = this.fitting(kind, numbers);
     if (fitting.length > 0) {
       const together = fitting.length > 1 && kind === "cut-off" ? " together" : "";
       const hitsCoordinator = fitting.some((number) => this.idOf(number) === this.lookout.coordinator);
@@ -112,9 +115,9 @@ export class Trial {
     }
   }
 
-  /** The servers at which `kind` would change something. */
-  private fitting(kind: FaultKind): readonly number[] {
-    return this.cluster.plan.servers.map(({ number }) => number).filter((number) => FAULTS[kind].fits(this.cluster, number));
+  /** Those of `numbers` at which `kind` would change something. */
+  private fitting(kind: FaultKind, numbers: Iterable<number> = this.cluster.ids.keys()): readonly number[] {
+    return [...new Set(numbers)].filter((number) => FAULTS[kind].fits(this.cluster, number));
   }
 
   private hasFaults(): boolean {
@@ -126,27 +129,19 @@ export class Trial {
     try {
       switch (method) {
         case "Progress":
-          return toBinary(
-            ProgressResponseSchema,
-            create(ProgressResponseSchema, this.progress(fromBinary(ProgressRequestSchema, message).after)),
-          );
-        case "Fault": {
-          const { kind, servers, askedMs } = fromBinary(FaultRequestSchema, message);
-          if (askedMs !== 0n && now() - Number(askedMs) > FAULT_MS_MAX) {
-            return { status: GRPC_STATUS.FAILED_PRECONDITION, text: "The request has expired. Try again." };
-          }
-          return (await this.onFault(kind, [...new Set(servers)])) ?? toBinary(FaultResponseSchema, create(FaultResponseSchema));
-        }
+          return encode(ProgressResponseSchema, this.progress(fromBinary(ProgressRequestSchema, message).after));
+        case "Fault":
+          await this.onFault(fromBinary(FaultRequestSchema, message));
+          return encode(FaultResponseSchema, {});
         case "History": {
           const { lines, next } = this.history.part(Number(fromBinary(TrialHistoryRequestSchema, message).from));
-          return toBinary(TrialHistoryResponseSchema, create(TrialHistoryResponseSchema, { lines, next: BigInt(next) }));
+          return encode(TrialHistoryResponseSchema, { lines, next: BigInt(next) });
         }
         default:
-          return { status: GRPC_STATUS.UNIMPLEMENTED, text: `\`synod up\` knows no call ${method}: it is older than its servers.` };
+          throw new Error(`\`synod up\` knows no call ${method}: it is older than its servers.`);
       }
     } catch (error) {
-      const status = error instanceof CliError ? GRPC_STATUS.FAILED_PRECONDITION : GRPC_STATUS.INVALID_ARGUMENT;
-      return { status, text: messageOf(error) };
+      return { status: GRPC_STATUS.FAILED_PRECONDITION, text: messageOf(error) };
     }
   };
 
@@ -156,42 +151,32 @@ export class Trial {
     this.lookout.close();
   }
 
-  private async onFault(kind: string, servers: readonly number[]): Promise<ApiError | undefined> {
+  private async onFault({ kind, servers, askedMs }: FaultRequest): Promise<void> {
+    if (askedMs !== 0n && now() - Number(askedMs) > FAULT_MS_MAX) {
+      throw new Error("The request has expired. Try again.");
+    }
     if (kind === "undo") {
-      await this.undo();
-      return undefined;
+      return await this.undo();
     }
     if (!isFaultKind(kind)) {
-      return {
-        status: GRPC_STATUS.INVALID_ARGUMENT,
-        text: `'${kind}' is not a fault; expected one of ${Object.keys(FAULTS).join(", ")}, undo.`,
-      };
+      throw new Error(`'${kind}' is not a fault; expected one of ${Object.keys(FAULTS).join(", ")}, undo.`);
     }
-    const count = this.cluster.plan.servers.length;
-    if (servers.length === 0 || servers.some((number) => number < 1 || number > count)) {
-      return { status: GRPC_STATUS.INVALID_ARGUMENT, text: `Name the servers, from 1 to ${count}.` };
+    if (servers.length === 0 || !servers.every((number) => this.cluster.ids.has(number))) {
+      throw new Error(`Name the servers, from 1 to ${this.cluster.ids.size}.`);
     }
     if (this.lookout.coordinator === 0) {
       // The page has statuses of its own, and may know the coordinator first.
       await this.lookout.look();
       await this.onLook();
     }
-    const fitting = servers.filter((number) => FAULTS[kind].fits(this.cluster, number));
+    const fitting = this.fitting(kind, servers);
     if (fitting.length === 0) {
-      return { status: GRPC_STATUS.FAILED_PRECONDITION, text: `${kind} changes nothing at ${this.namesOf(servers)}.` };
+      throw new Error(`${kind} changes nothing at ${this.namesOf(servers)}.`);
     }
     if (FAULTS[kind].silences && this.answering(fitting) === undefined) {
-      return {
-        status: GRPC_STATUS.FAILED_PRECONDITION,
-        text: "This page needs one running server of synod up. Bring another one back first.",
-      };
+      throw new Error("This page needs one running server of synod up. Bring another one back first.");
     }
     await this.cause(kind, fitting);
-    return undefined;
-  }
-
-  private isWanted(): boolean {
-    return now() < this.wantedUntil;
   }
 
   /** Lets the client write for some time more. */
@@ -227,17 +212,10 @@ export class Trial {
     }
   }
 
-  private onAnswer(ms: number): void {
-    this.answered++;
-    this.latencies.answered(now(), ms);
-    this.costs.answered(now(), ms);
-  }
-
   private progress(after: bigint): MessageInitShape<typeof ProgressResponseSchema> {
     this.want();
     const { errors, slowestMs } = this.writer;
     const { checked, lost, evidence } = this.history;
-    const waitsMs = this.costs.waitedMs(now());
     const { first, slowestUs } = this.latencies.since(Number(after), now());
     return {
       servers: this.cluster.plan.servers.map(({ number }) => this.serverOf(number)),
@@ -248,15 +226,9 @@ export class Trial {
         checked: BigInt(checked),
         lost: BigInt(lost),
         evidence,
-        waitsMs: waitsMs < WAIT_MS_MIN ? 0 : Math.round(waitsMs),
+        waitsMs: Math.round(this.costs.waitedMs(now())),
       },
-      costs: this.costs.list(now()).map(({ number, atMs, gap, ...cost }) => ({
-        ...cost,
-        number: BigInt(number),
-        atMs: BigInt(Math.round(atMs)),
-        gapFromMs: BigInt(Math.round(gap.fromMs)),
-        gapMs: gap.ms,
-      })),
+      costs: this.costs.list(now()),
       slowestUs: [...slowestUs],
       firstPiece: BigInt(first),
     };
@@ -274,13 +246,12 @@ export class Trial {
     };
   }
 
-  /** The page names servers by their ids. These differ from the numbers once a server has joined anew. */
   private idOf(number: number): number {
     return this.cluster.ids.get(number) ?? number;
   }
 
   private namesOf(numbers: readonly number[]): string {
-    return serversText(numbers.map((number) => this.idOf(number)));
+    return `${numbers.length < 2 ? "server" : "servers"} ${joined(numbers.map((number) => String(this.idOf(number))))}`;
   }
 
   /** The client address of a server that runs, is not paused, and is not among `except`. */
@@ -294,6 +265,10 @@ export class Trial {
     const request = `-H "authorization: Bearer $TOKEN" -d '${JSON.stringify({ kind, servers })}'`;
     return address === undefined ? "" : `curl --retry 5 --retry-connrefused ${request} ${this.scheme}://${address}/synod/Trial/Fault`;
   }
+}
+
+function encode<Schema extends DescMessage>(schema: Schema, fields: MessageInitShape<Schema>): Uint8Array {
+  return toBinary(schema, create(schema, fields));
 }
 
 function impactOf(kind: FaultKind, hitsCoordinator: boolean): Impact {

@@ -45,7 +45,6 @@ export class Writer {
   /** The longest wait for an answer, at whichever server. */
   slowestMs = 0;
   private readonly options: WriterOptions;
-  private readonly servers: readonly Connection[];
   /** The servers whose last call failed, the oldest failure first. The client waits for them only if no other is left. */
   private readonly failed = new Set<Connection>();
   /** Later keys sort after earlier ones, across runs too, so a delayed delete cannot hit newer keys. */
@@ -54,7 +53,6 @@ export class Writer {
 
   constructor(options: WriterOptions) {
     this.options = options;
-    this.servers = options.servers;
   }
 
   /** Writes as long as it is wanted. */
@@ -73,7 +71,7 @@ export class Writer {
   }
 
   close(): void {
-    for (const server of this.servers) {
+    for (const server of this.options.servers) {
       server.close();
     }
   }
@@ -151,12 +149,13 @@ export class Writer {
     place: number,
     onDoubt: (start: number, server: number) => void = () => {},
   ): Promise<Answer<O> | undefined> {
+    const { servers } = this.options;
     const from = performance.now();
     const endsAt = from + GIVE_UP_MS;
     for (let tries = 1; performance.now() < endsAt; tries++) {
-      const working = this.servers.filter((one) => !this.failed.has(one));
+      const working = servers.filter((one) => !this.failed.has(one));
       const server = present(working[place] ?? [...working, ...this.failed][0], "a cluster has a server");
-      const number = this.servers.indexOf(server);
+      const number = servers.indexOf(server);
       const start = performance.now() * MICROS_A_MILLI;
       try {
         const message = await this.call(server, method, request);
@@ -175,7 +174,7 @@ export class Writer {
         this.failed.delete(server);
         this.failed.add(server);
       }
-      if (tries % this.servers.length === 0) {
+      if (tries % servers.length === 0) {
         await delay(ROUND_PAUSE_MS);
       }
     }
