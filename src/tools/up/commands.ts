@@ -79,7 +79,8 @@ export function adviceAtPrompt(cluster: Cluster, { lookout }: Trial, error: CliE
 
 async function startedText(server: ServerProcess, client: AdminClient, signal: AbortSignal): Promise<string> {
   const { number } = server.planned;
-  const ask = () => client.status({ endpoint: server.planned.clientAddress }).then(() => true);
+  // A server that was joined by hand may have the address. Ours then ends.
+  const ask = async () => (await client.status({ endpoint: server.planned.clientAddress })).breakable || (await server.ended);
   const answered = insist(ask, { endsAt: performance.now() + START_MS_MAX, signal }, () => true).catch(() => false);
   const first = await Promise.race([answered, server.ended]);
   if (typeof first === "object") {

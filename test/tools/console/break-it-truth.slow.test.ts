@@ -114,6 +114,9 @@ test("Break it says what happened", { skip: LACKS_BROWSER }, async (t) => {
         await until("the answers", () => (up.output.includes("not running\n", from) ? true : null));
         doesNotMatch(up.output.slice(from), /id 5 is server 4|server 4 is not running/);
         match(up.output.slice(from), /synod up did not start the server with id 5/);
+        up.type("START 4");
+        const [answer] = await until("its answer", () => /server 4 is running|when it started/.exec(up.output.slice(from)));
+        equal(answer, "when it started");
       });
 
       await t.test("once that one is removed too, the page's command adds another", async () => {
