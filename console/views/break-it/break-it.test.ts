@@ -3,7 +3,7 @@ import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { commandsOf } from "./commands.ts";
 import { added, gapsOf, NO_LATENCIES, SHOWN_PIECES } from "./latencies.ts";
-import { choicesOf, isBroken, presetsOf } from "./presets.ts";
+import { choicesOf, presetsOf } from "./presets.ts";
 
 const server = (number: number, changes: Partial<Parameters<typeof choicesOf>[0]> = {}) => ({
   number,
@@ -21,9 +21,9 @@ test("latencies go on where the last answer ended, and begin anew after a hole",
   equal(added(one, { firstPiece: 102n, slowestUs: new Array<number>(2000).fill(1) }).slowestUs.length, SHOWN_PIECES);
 });
 
-test("faults that share a while without a write are one gap, the longest; a few milliseconds are not a gap", () => {
+test("faults that share a while without a write are one gap; a few milliseconds are not a gap", () => {
   const cost = (gapFromMs: bigint, gapMs: number, isOpen = false) => ({ gapFromMs, gapMs, isOpen });
-  deepEqual(gapsOf([cost(5000n, 120), cost(1000n, 4120), cost(9000n, 3), cost(7000n, 900, true)]), [
+  deepEqual(gapsOf([cost(9000n, 3), cost(7000n, 900, true), cost(5000n, 120), cost(1300n, 3820), cost(1000n, 299.6)]), [
     { fromMs: 1000, endMs: 5120, isOpen: false },
     { fromMs: 7000, endMs: 7900, isOpen: true },
   ]);
@@ -37,7 +37,6 @@ test("each button does a fault or takes it back", () => {
   equal(labels({}), "Kill Pause Cut off Slow disk");
   equal(labels({ process: "ended" }), "Start (Pause) Cut off Slow disk");
   equal(labels({ process: "paused", cutOff: true, slowDisk: true }), "Kill Resume Reconnect Fix disk");
-  equal(isBroken(server(1)) || !isBroken(server(1, { slowDisk: true })), false);
 });
 
 test("the buttons for all begin with the coordinator, and leave one server for the page", () => {

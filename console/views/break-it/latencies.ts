@@ -25,17 +25,13 @@ export function added(kept: Latencies, { slowestUs, firstPiece }: Pick<ProgressR
   return { slowestUs: [...before, ...slowestUs].slice(-SHOWN_PIECES), end: first + slowestUs.length };
 }
 
-/** The longest of those that overlap, the oldest first. */
+/** `costs`: the newest first. Gaps that overlap or touch are one outage. */
 export function gapsOf(costs: readonly Pick<Cost, "gapFromMs" | "gapMs" | "isOpen">[]): readonly Gap[] {
-  const gaps = costs
-    .filter(({ gapMs }) => gapMs >= GAP_MS_MIN)
-    .map(({ gapFromMs, gapMs, isOpen }): Gap => ({ fromMs: Number(gapFromMs), endMs: Number(gapFromMs) + gapMs, isOpen }))
-    .sort((a, b) => b.endMs - b.fromMs - (a.endMs - a.fromMs));
-  const kept: Gap[] = [];
-  for (const gap of gaps) {
-    if (!kept.some(({ fromMs, endMs }) => gap.fromMs < endMs && fromMs < gap.endMs)) {
-      kept.push(gap);
-    }
+  const gaps: Gap[] = [];
+  for (const { gapFromMs, gapMs, isOpen } of costs.filter((cost) => cost.gapMs >= GAP_MS_MIN).toReversed()) {
+    const fromMs = Number(gapFromMs);
+    const before = fromMs <= Math.ceil(gaps.at(-1)?.endMs ?? 0) ? gaps.pop() : undefined;
+    gaps.push({ fromMs: before?.fromMs ?? fromMs, endMs: fromMs + gapMs, isOpen });
   }
-  return kept.sort((a, b) => a.fromMs - b.fromMs);
+  return gaps;
 }

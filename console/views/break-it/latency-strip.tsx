@@ -14,8 +14,6 @@ const LOW_US = 300;
 const HIGH_US = 3_000_000;
 const GRID_US = [1000, 10_000, 100_000, 1_000_000];
 const SPAN_MS = SHOWN_PIECES * PIECE_MS;
-/** The minimum width of a gap, so that one of a few milliseconds is still visible. */
-const GAP_WIDTH_MIN = 3;
 /** Room for `waits for 1.2 s`. */
 const NAME_WIDTH = 100;
 /** Room for `100 ms`, left of the bars. */
@@ -47,11 +45,13 @@ function Marks({ latencies, costs, width }: Props & { readonly width: number }):
     us === 0 ? "" : `M${(LABEL_WIDTH + (missing + index + 0.5) * step).toFixed(1)} ${BOTTOM}V${yOf(us).toFixed(1)}`,
   );
   const gaps = gapsOf(costs).filter(({ endMs }) => endMs > startMs);
+  const hasRoom = (gap: Gap): boolean =>
+    !gaps.some((other) => lengthOf(other) > lengthOf(gap) && Math.abs(xOf(other.endMs) - xOf(gap.endMs)) < NAME_WIDTH);
   return (
     <svg width={width} height={HEIGHT} role="img" aria-label="The test client's writes of the last 30 seconds, by how long they took">
       <path class="writes" d={marks.join("")} />
       {gaps.map((gap) => (
-        <GapMark key={gap.fromMs} gap={gap} from={xOf(gap.fromMs)} end={xOf(gap.endMs)} width={width} />
+        <GapMark key={gap.fromMs} gap={gap} from={xOf(gap.fromMs)} end={xOf(gap.endMs)} width={width} hasName={hasRoom(gap)} />
       ))}
       {GRID_US.map((us) => (
         <g key={us} class="grid">
@@ -70,17 +70,19 @@ function Marks({ latencies, costs, width }: Props & { readonly width: number }):
   );
 }
 
-type GapProps = { readonly gap: Gap; readonly from: number; readonly end: number; readonly width: number };
+type GapProps = { readonly gap: Gap; readonly from: number; readonly end: number; readonly width: number; readonly hasName: boolean };
 
-function GapMark({ gap, from, end, width }: GapProps): JSX.Element {
-  const us = (gap.endMs - gap.fromMs) * MICROS_A_MILLI;
+const lengthOf = ({ fromMs, endMs }: Gap): number => endMs - fromMs;
+
+function GapMark({ gap, from, end, width, hasName }: GapProps): JSX.Element {
+  const us = lengthOf(gap) * MICROS_A_MILLI;
   const isLate = end + NAME_WIDTH > width;
   return (
     <g class="gap">
-      <rect x={Math.min(from, end - GAP_WIDTH_MIN)} y={TOP} width={Math.max(GAP_WIDTH_MIN, end - from)} height={BOTTOM - TOP} />
+      <rect x={from} y={TOP} width={end - from} height={BOTTOM - TOP} />
       <path d={`M${(end - 1.5).toFixed(1)} ${BOTTOM}V${yOf(us).toFixed(1)}`} />
       <text x={isLate ? end - 7 : end + 6} y={Math.max(TOP + 10, yOf(us) + 4)} text-anchor={isLate ? "end" : "start"}>
-        {gap.isOpen ? `waits for ${duration(us)}` : duration(us)}
+        {hasName && `${gap.isOpen ? "waits for " : ""}${duration(us)}`}
       </text>
     </g>
   );

@@ -52,7 +52,3 @@ export function presetsOf(
     { ...killed, isPossible: running.length > majority },
   ];
 }
-
-export function isBroken({ process, cutOff, slowDisk }: State): boolean {
-  return process !== "running" || cutOff || slowDisk;
-}

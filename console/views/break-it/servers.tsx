@@ -4,7 +4,7 @@ import type { ProgressResponse } from "../../../src/api/gen/trial_pb.ts";
 import { useCluster } from "../../members/context.ts";
 import { onceOnly } from "../../parts/once-only.ts";
 import { type Part, partOf, ServerGlyph } from "../../parts/server-glyph.tsx";
-import { type Choice, choicesOf, type Fault, isBroken, presetsOf } from "./presets.ts";
+import { type Choice, choicesOf, type Fault, presetsOf } from "./presets.ts";
 import { Quorum } from "./quorum.tsx";
 import { type Target, type Targets, targetsOf } from "./targets.ts";
 
@@ -14,7 +14,7 @@ type Acting = { readonly isOld: boolean; readonly onFault: (fault: Fault) => voi
 export function Servers({ now, ...acting }: Acting & { readonly now: ProgressResponse }): JSX.Element {
   const all = targetsOf(useCluster()?.rows ?? [], now.servers);
   const { targets } = all;
-  const isPossible = targets.some(({ server }) => server !== undefined && isBroken(server));
+  const isPossible = targets.some(({ server }) => server !== undefined && choicesOf(server).some(({ isOn }) => isOn));
   const undo: Choice = { kind: "undo", servers: [], label: "Undo everything", isPossible };
   return (
     <section aria-labelledby="break-servers">
@@ -27,7 +27,7 @@ export function Servers({ now, ...acting }: Acting & { readonly now: ProgressRes
       </div>
       <ul>
         {targets.map((target) => (
-          <Row key={target.row.paxosAddress || target.row.endpoint} {...{ target, all, ...acting }} />
+          <Row key={target.row.replicaId} {...{ target, all, ...acting }} />
         ))}
       </ul>
       {!acting.isOld && <Quorum all={all} waitsMs={now.writes?.waitsMs ?? 0} />}
@@ -50,13 +50,12 @@ function Row({ target, all, ...acting }: Acting & { readonly target: Target; rea
   const lacksVote = all.view?.voters.some(({ replicaId }) => Number(replicaId) === row.replicaId) === false;
   const words = [current?.process === "ended" ? "ended" : part, current?.cutOff === true && "cut off", lacksVote && "no vote"];
   const isWell = ["coordinates", "votes", "no vote"].includes(part) && current?.cutOff !== true;
-  const name = row.replicaId === 0 ? row.endpoint : row.replicaId;
   return (
     <li class={part === "coordinates" ? "coordinates" : ""}>
       <span class="server">
         <ServerGlyph part={part} />
         <span>
-          <span class="strong">Server {name}</span>{" "}
+          <span class="strong">Server {row.replicaId}</span>{" "}
           <span class={isWell ? "soft" : "fire"}>{[...new Set(words)].filter(Boolean).join(", ")}</span>
         </span>
       </span>
@@ -65,7 +64,9 @@ function Row({ target, all, ...acting }: Acting & { readonly target: Target; rea
           <code>synod up</code> did not start it, and cannot break it.
         </span>
       ) : (
-        choicesOf(server).map((choice, index) => <Button key={index} name={`${choice.label}: server ${name}`} {...{ choice, ...acting }} />)
+        choicesOf(server).map((choice, index) => (
+          <Button key={index} name={`${choice.label}: server ${row.replicaId}`} {...{ choice, ...acting }} />
+        ))
       )}
     </li>
   );

@@ -1,6 +1,7 @@
 /** The page's members, each with the faults that `synod up` has caused at it. It must never keep a list of members of its own. */
 import type { StatusResponse, Voter } from "../../../src/api/gen/admin_pb.ts";
 import type { TrialServer } from "../../../src/api/gen/trial_pb.ts";
+import { newest } from "../../../src/api/operator/diagnosis.ts";
 import type { ServerRow } from "../../../src/api/operator/gather.ts";
 
 export type Target = {
@@ -21,11 +22,11 @@ export function targetsOf(rows: readonly ServerRow[], servers: readonly TrialSer
   const [coordinator] = statuses
     .filter(({ role, blocked }) => role === "coordinator" && blocked === "")
     .sort((a, b) => Number.parseInt(b.ballot, 10) - Number.parseInt(a.ballot, 10));
-  const [newest] = statuses.toSorted((a, b) => Number((b.configuration?.epoch ?? 0n) - (a.configuration?.epoch ?? 0n)));
-  const targets = rows.map(
-    (row): Target => ({ row, server: serverOf(row), coordinates: coordinator !== undefined && row.status === coordinator }),
-  );
-  return { targets, view: coordinator ?? newest };
+  // A server without an id is no member yet.
+  const targets = rows
+    .filter(({ replicaId }) => replicaId !== 0)
+    .map((row): Target => ({ row, server: serverOf(row), coordinates: coordinator !== undefined && row.status === coordinator }));
+  return { targets, view: coordinator ?? newest(statuses) };
 }
 
 function isStopped(server: TrialServer | undefined): boolean {

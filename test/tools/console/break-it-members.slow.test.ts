@@ -115,7 +115,11 @@ test("each sentence of Break it is true", { skip: LACKS_BROWSER }, async (t) => 
     await t.test("a double click is one fault", async () => {
       await page.getByRole("button", { name: "Slow disk: server 3" }).dblclick();
       await rowOf(page, 3).getByRole("button", { name: "Fix disk" }).waitFor();
-      await costs(page).first().filter({ hasText: "server 3" }).getByText("No write").waitFor();
+      await costs(page)
+        .first()
+        .filter({ hasText: "server 3" })
+        .getByText(/No write|Writes had stopped/)
+        .waitFor();
       doesNotMatch(await page.getByRole("main").innerText(), /Your last click/);
     });
 
