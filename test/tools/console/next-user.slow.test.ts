@@ -4,6 +4,7 @@ import { deepEqual, equal } from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { test } from "node:test";
 import type { Locator, Page } from "playwright-core";
+import { synod } from "../../support/processes.ts";
 import { CHEAP_LOGINS, withServers } from "../../support/stores.ts";
 import { PATIENCE_MS } from "../../support/wait.ts";
 import { LACKS_BROWSER, tokenOf, typeInto, withConsole, withPages } from "./browser.ts";
@@ -78,11 +79,12 @@ test("the page's own server gets no token once it is removed", { skip: LACKS_BRO
     const page = await open({ view: `token=${await tokenOf(cluster)}` });
     page.setDefaultTimeout(PATIENCE_MS);
     const home = cluster.server(0);
-    const name = `server ${(await cluster.statusOf(0)).replicaId}`;
+    const { replicaId } = await cluster.statusOf(0);
     home.mayEnd(true);
     await goTo(page, "Members");
-    await button(page, `Remove… ${name}`).click();
-    await button(page, `Remove ${name}`).click();
+    await rowOf(page, home).waitFor();
+    // A page that removes its own server moves to another one.
+    equal((await synod(["member", "remove", `${replicaId}`, "--endpoints", cluster.server(1).clientAddress])).status, 0);
     await home.ended();
     await rowOf(page, home).waitFor({ state: "detached" });
     // Any program may take that port now.
