@@ -60,6 +60,8 @@ class World {
   readonly page: Page;
   readonly cluster: Cluster;
   readonly other: Client;
+  /** The server that the page came from. */
+  home: string;
   /** The server that is killed, and will return. */
   down: number | undefined;
   /** How often each comparison had something to compare, and how often each rare step was taken. */
@@ -69,6 +71,7 @@ class World {
 
   constructor(page: Page, cluster: Cluster) {
     this.page = page;
+    this.home = new URL(page.url()).host;
     this.cluster = cluster;
     this.other = cluster.client();
   }
@@ -180,16 +183,23 @@ async function tabToControl(page: Page): Promise<void> {
   }
 }
 
-/** The other servers soon refuse the page of a removed one, so the user does as the page says. */
+/** The other servers soon refuse the page of a removed one. If the page has removed it, it moves; else the user does as it says. */
 async function leaveRemovedHome(world: World): Promise<void> {
-  const { page } = world;
-  const { host } = new URL(page.url());
-  if (!(await world.members()).includes(host)) {
-    await page.keyboard.press("Escape");
-    await page.locator(".new-home a").click();
-    await page.waitForURL((url) => url.host !== host);
-    await page.getByRole("link", { name: "Keys", exact: true }).click();
+  const { page, home } = world;
+  await page.locator(".outcome", { hasText: "Asking the servers" }).waitFor({ state: "detached" });
+  if ((await world.members()).includes(home)) {
+    return;
   }
+  world.home = await until("another address", async () => {
+    const { host } = new URL(page.url());
+    if (host !== home) {
+      return host;
+    }
+    await page.keyboard.press("Escape");
+    await page.locator(".new-home a").click({ timeout: CLICK_MS });
+    return null;
+  });
+  await page.getByRole("link", { name: "Keys", exact: true }).click();
 }
 
 async function changeMembers(world: World): Promise<string> {
@@ -242,7 +252,7 @@ async function interruptWork(world: World): Promise<string> {
   const { page, other, seen } = world;
   const isDeleting = nextChance(prng, 0.25);
   const passed = isDeleting ? 0 : nextInt(prng, 0, 6);
-  const isHomeUp = world.down === undefined || world.cluster.server(world.down).clientAddress !== new URL(page.url()).host;
+  const isHomeUp = world.down === undefined || world.cluster.server(world.down).clientAddress !== world.home;
   const way = isHomeUp && seen.reloads <= seen.logouts ? "reloads" : "logouts";
   const count = async (): Promise<number> => (await other.list({ prefix: BULK }).toArray()).length;
   await eachOf(numbered(BULK, BULK_KEYS), TXN_KEYS, async (key) => void (await other.put(key, "v")));
