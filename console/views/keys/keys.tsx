@@ -59,6 +59,8 @@ export function KeysView({ argument }: { readonly argument: string }): JSX.Eleme
 }
 
 function showForm(): void {
+  // A link to a key may also come from another view.
+  addEventListener("hashchange", () => location.hash.startsWith("#keys=") && hideForm());
   changeDrafts({ isFormShown: true });
 }
 

@@ -103,7 +103,11 @@ async function failsOutOfSight({ page, servers }: Scene): Promise<void> {
 async function isCompacted({ page, other }: Scene): Promise<void> {
   await halfWay(page);
   await reload(page);
-  await tells(page, /To finish/);
+  await button(page, "New key").click(); // the link must lead past this form
+  await page.getByRole("link", { name: "Cluster", exact: true }).click();
+  await page.locator("table.servers").waitFor();
+  await page.locator(".unfinished a").click();
+  await button(page, "Go on …").waitFor();
   await other.ask("kv/compaction", { revision: /revision (\d+)/.exec(await notes(page))?.[1] });
   await tells(page, /compacted.* synod archive revert/);
   await becomes(() => button(page, "Go on …").count(), 0);
