@@ -59,7 +59,7 @@ function fromMissed(record: TraceResponse): TraceResponse {
 function withLead(scene: Scene): Scene {
   const { reference, moments } = scene;
   const own = moments.filter(({ server }) => server === reference.replicaId);
-  // The end of the gap. Servers up to 0.8.0 record only the first slot, which mostly holds that write.
+  // The end of the gap. Without a record of the first write, the first slot mostly holds it.
   const end = own.find(({ step }) => step === "resumed") ?? own.find(({ step }) => step === "decided");
   const leadUs = end === undefined ? 0 : Math.max(0, Number(reference.gapUs) - end.atUs);
   return { ...scene, moments: moments.map((moment) => ({ ...moment, atUs: moment.atUs + leadUs })) };
