@@ -86,7 +86,7 @@ test("the console", { skip: LACKS_BROWSER }, async (t) => {
       const { replicaId } = await cluster.statusOf(index);
       await cluster.server(index).kill();
       await begins(page, new RegExp(`^Servers? .*${replicaId}.* do(es)? not answer\\. Clients notice nothing\\.$`));
-      await page.locator(".gap text", { hasText: /\d m?s without a write/ }).waitFor({ timeout: PATIENCE_MS });
+      await page.locator(".gap text", { hasText: /no write seen for at least [\d.]+ m?s/ }).waitFor({ timeout: PATIENCE_MS });
       cluster.start(index);
       await begins(page, /^All is well\.$/);
       await page.context().close();

@@ -24,10 +24,18 @@ function put(endpoint: string | undefined): Promise<boolean> {
 }
 
 /** The length of the longest pause that the strip of writes names, in seconds. */
-async function secondsWithoutWrite(page: Page, label: RegExp): Promise<number> {
-  const names = page.locator(".gap text", { hasText: label });
+async function secondsWithoutWrite(page: Page): Promise<number> {
+  const names = page.locator(".gap text", { hasText: "no write seen for at least" });
   await names.first().waitFor();
   return Math.max(...(await names.allTextContents()).map((text) => Number(/([\d.]+) s\b/.exec(text)?.[1] ?? 0)));
+}
+
+/** The number of pauses that reach the strip's right edge, which is now. */
+function countOngoing(page: Page): Promise<number> {
+  return page.getByRole("img", { name: "Writes a second" }).evaluate((strip) => {
+    const marks = [...strip.querySelectorAll(".gap rect")];
+    return marks.filter((mark) => mark.getBoundingClientRect().right > strip.getBoundingClientRect().right - 1).length;
+  });
 }
 
 test("a cluster without a quorum", { skip: LACKS_BROWSER }, async (t) => {
@@ -61,8 +69,8 @@ test("a cluster without a quorum", { skip: LACKS_BROWSER }, async (t) => {
       await goTo(page, "Cluster");
 
       await t.test("an outage from before the view was opened is one pause, which goes on", async () => {
-        ok((await secondsWithoutWrite(page, /write/)) >= secondsMin);
-        equal(await page.getByRole("img", { name: "Writes a second" }).locator(".gap", { hasText: "no write for" }).count(), 1);
+        ok((await secondsWithoutWrite(page)) >= secondsMin);
+        equal(await countOngoing(page), 1);
       });
 
       await t.test("the writes of dead servers are named as missing, and are not drawn as 0", async () => {
@@ -70,11 +78,10 @@ test("a cluster without a quorum", { skip: LACKS_BROWSER }, async (t) => {
         equal(await page.getByRole("img", { name: "Writes a second" }).locator(".line").getAttribute("d"), "");
       });
 
-      await t.test("the pause ends with the first write", async () => {
+      await t.test("the pause ends with the outage, although nobody writes, and its length is a lower bound", async () => {
         await heal();
-        await until("a write", async () => (await put(up.endpoints[0])) || null);
-        await page.locator(".gap", { hasText: "no write for" }).waitFor({ state: "detached" });
-        ok((await secondsWithoutWrite(page, /without a write/)) >= secondsMin);
+        await until("the pause to end", async () => ((await countOngoing(page)) === 0 ? true : null));
+        ok((await secondsWithoutWrite(page)) >= ((TRIES - 1) * RESTS_MS) / 1000);
         await page.getByText("Writes that went through servers 3, 4 and 5 may be missing.").waitFor();
       });
 

@@ -14,12 +14,12 @@ const EVERY_MS = 1000;
 
 export function Rates(): JSX.Element {
   const members = useMembers();
-  const rows = useCluster()?.rows ?? [];
+  const { rows = [], health } = useCluster() ?? {};
   const { news, error } = useNews(EVERY_MS, async (endpoint, kept: Told | undefined) =>
     added(kept, await members.askAt(endpoint, Recording.method.observe, { after: kept?.newest ?? 0n })),
   );
   const told = [...news.values()];
-  const { points, endMs, pauses } = seriesOf(told);
+  const { points, endMs, pauses } = seriesOf(told, health?.state === "blocked");
   const isCurrent = error === undefined && told.length > 0;
   const { writes, medianUs, p99Us } = recentOf(isCurrent ? told : []);
   // Each server counts only its own clients' writes, and forgets them when it ends.

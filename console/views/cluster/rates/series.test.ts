@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { ObserveResponseSchema } from "../../../../src/api/gen/recording_pb.ts";
-import { added, pointOf, ratesOf, recentOf, seriesOf } from "./series.ts";
+import { added, lengthOf, pointOf, ratesOf, recentOf, seriesOf } from "./series.ts";
 
 const observed = (init: MessageInitShape<typeof ObserveResponseSchema>) => create(ObserveResponseSchema, init);
 const NEWEST = 1000n;
@@ -40,10 +40,10 @@ const writesAt = (...agoMs: readonly number[]) =>
   agoMs.map((ms) => ({ number: BigInt(Math.floor((END_MS - ms) / 250)), writes: 1, latencies: [1], longestUs: 60 }));
 /** How long ago each pause began, its length, and whether it goes on. */
 const pausesOf = (...answers: ReadonlyArray<Omit<MessageInitShape<typeof ObserveResponseSchema>, "$typeName">>) =>
-  seriesOf(answers.map((one) => added(undefined, observed({ newest: NEWEST, ...one })))).pauses.map(({ fromMs, endMs, isOpen }) => [
+  seriesOf(answers.map((one) => added(undefined, observed({ newest: NEWEST, ...one })))).pauses.map(({ fromMs, endMs }) => [
     END_MS - fromMs,
     endMs - fromMs,
-    isOpen,
+    endMs === END_MS,
   ]);
 
 test("a gap that several servers tell of is one, the longest; one that goes on ends now", () => {
@@ -55,13 +55,23 @@ test("a gap that several servers tell of is one, the longest; one that goes on e
   ]);
 });
 
-test("a refused write does not end a pause, however late the next one comes; an answered one does", () => {
+test("refused writes are one pause, until one is answered", () => {
   const gaps = [gapOf(17_000, 728), gapOf(12_000, 500), gapOf(4000, 500)];
-  deepEqual(pausesOf({ gaps }), [[17_000, 17_000, true]]);
+  deepEqual(pausesOf({ gaps }), [[17_000, 13_500, false]]);
   deepEqual(pausesOf({ gaps }, { pieces: writesAt(8000, 1000) }), [
-    [17_000, 9000, false],
-    [4000, 3000, false],
+    [17_000, 5500, false],
+    [4000, 500, false],
   ]);
+});
+
+test("while nobody writes, a pause goes on only if the cluster is blocked", () => {
+  const told = added(undefined, observed({ newest: NEWEST, gaps: [gapOf(17_100, 728)], pieces: writesAt(17_110) }));
+  deepEqual(seriesOf([told], true).pauses.map(lengthOf), [17_100]);
+  deepEqual(seriesOf([told], false).pauses.map(lengthOf), [728]);
+});
+
+test("of a pause from before the last two minutes, only they count: the writes before them are not kept", () => {
+  deepEqual(pausesOf({ waitingMs: 200_000 }, { pieces: writesAt(130_000) }), [[120_000, 120_000, true]]);
 });
 
 test("the wait at a server that is cut off is no pause while another answers", () => {

@@ -41,15 +41,14 @@ export type Point = {
   readonly medianUs: number | undefined;
   readonly p99Us: number | undefined;
 };
-type Period = { readonly fromMs: number; readonly endMs: number };
-/** The time from when a write began to wait until any server answered one. */
-export type Pause = Period & { readonly isOpen: boolean };
+export type Period = { readonly fromMs: number; readonly endMs: number };
 
 export type Series = {
   /** The oldest first; the last one ends at `endMs`. */
   readonly points: readonly Point[];
   readonly endMs: number;
-  readonly pauses: readonly Pause[];
+  /** Times in which writes waited, and none was answered. An outage may have begun earlier, and ended later. */
+  readonly pauses: readonly Period[];
 };
 
 /** Merges a server's newest answer into `kept`. */
@@ -65,8 +64,8 @@ export function added(kept: Told | undefined, { pieces, gaps, newest, waitingMs 
   };
 }
 
-/** `lists` come from all servers. A dead server's list ends early, but is still used. */
-export function seriesOf(lists: readonly Told[]): Series {
+/** `lists` come from all servers. A dead server's list ends early, but is still used. `isBlocked`: a write would wait now. */
+export function seriesOf(lists: readonly Told[], isBlocked = false): Series {
   const newest = newestOf(lists);
   const byPlace = Array.from({ length: SHOWN_PIECES }, (): Piece[] => []);
   for (const piece of lists.flatMap(({ pieces }) => pieces)) {
@@ -74,7 +73,7 @@ export function seriesOf(lists: readonly Told[]): Series {
   }
   const endMs = Number(newest + 1n) * PIECE_MS;
   const points = byPlace.map(pointOf);
-  return { points, endMs, pauses: pausesOf(lists, points, endMs) };
+  return { points, endMs, pauses: pausesOf(lists, silencesOf(points, endMs), endMs, isBlocked) };
 }
 
 /** Combines pieces, from one interval or several, into a point. */
@@ -125,43 +124,52 @@ function quantile(pieces: readonly Piece[], share: number): number | undefined {
 }
 
 /** Several servers report the same gap. The longest report is what clients felt. */
-function pausesOf(lists: readonly Told[], points: readonly Point[], nowMs: number): readonly Pause[] {
+function pausesOf(lists: readonly Told[], silences: readonly Period[], nowMs: number, isBlocked: boolean): readonly Period[] {
   const reported = lists.flatMap(({ gaps, waitingSinceMs, newest }): Period[] => [
     ...gaps.map(({ fromMs, lengthMs }) => ({ fromMs: Number(fromMs), endMs: Number(fromMs) + lengthMs })),
     ...(waitingSinceMs === undefined ? [] : [{ fromMs: waitingSinceMs, endMs: Number(newest + 1n) * PIECE_MS }]),
   ]);
+  const shown = reported.filter(({ endMs }) => endMs > nowMs - SHOWN_MS); // a dead server's list keeps its old gaps
+  const bySilence = Map.groupBy(shown, (gap) => silences.find((one) => overlaps(one, { ...gap, endMs: gap.endMs - GAP_END_LATE_MS })));
+  // A short gap fits between the writes of two pieces. During a longer one, other servers answered.
+  const pauses = [...bySilence].flatMap(([silence, gaps]) =>
+    silence === undefined ? gaps.filter((gap) => lengthOf(gap) < 2 * PIECE_MS) : pauseIn(silence, gaps, nowMs, isBlocked),
+  );
   const commonMs = (pointOf(lists.flatMap(({ pieces }) => pieces)).medianUs ?? 0) / US_A_MS;
-  const pauses = reported
-    .filter(({ endMs }) => endMs > nowMs - SHOWN_MS) // a dead server's list keeps its old gaps
-    .flatMap((gap) => pauseOf(gap, points, nowMs) ?? [])
-    .filter((pause) => lengthOf(pause) > commonMs * GAP_WRITES);
-  const kept: Pause[] = [];
+  const kept: Period[] = [];
   for (const pause of pauses.sort((a, b) => lengthOf(b) - lengthOf(a))) {
-    if (!kept.some(({ fromMs, endMs }) => pause.fromMs < endMs && fromMs < pause.endMs)) {
+    if (lengthOf(pause) > commonMs * GAP_WRITES && !kept.some((other) => overlaps(pause, other))) {
       kept.push(pause);
     }
   }
   // The longest come first. An ongoing gap is always shown.
-  return kept.filter(({ isOpen }, index) => isOpen || index < PAUSES_MAX).sort((a, b) => a.fromMs - b.fromMs);
+  return kept.filter(({ endMs }, index) => endMs === nowMs || index < PAUSES_MAX).sort((a, b) => a.fromMs - b.fromMs);
 }
 
-/**
- * One server's gap as a pause of the whole cluster; undefined if other servers answered all the while. A gap also ends when its writes are
- * refused or given up, but the pause goes on until one is answered.
- */
-function pauseOf(gap: Period, points: readonly Point[], nowMs: number): Pause | undefined {
-  const startOf = (index: number): number => nowMs - SHOWN_MS + index * PIECE_MS;
-  const isInGap = (index: number): boolean => gap.fromMs < startOf(index + 1) && startOf(index) < gap.endMs - GAP_END_LATE_MS;
-  const silent = points.findIndex(({ writes }, index) => writes === 0 && isInGap(index));
-  if (silent < 0) {
-    return lengthOf(gap) < 2 * PIECE_MS ? { ...gap, isOpen: false } : undefined; // a short one fits between the writes of two pieces
+/** The runs of pieces in which no server answered a write. */
+function silencesOf(points: readonly Point[], nowMs: number): readonly Period[] {
+  const silences: Period[] = [];
+  for (const [index, { writes }] of points.entries()) {
+    const startMs = nowMs - SHOWN_MS + index * PIECE_MS;
+    if (writes === 0) {
+      const before = points[index - 1]?.writes === 0 ? silences.pop() : undefined;
+      silences.push({ fromMs: before?.fromMs ?? startMs, endMs: startMs + PIECE_MS });
+    }
   }
-  const fromMs = silent === 0 ? gap.fromMs : Math.max(gap.fromMs, startOf(silent - 1));
-  const answered = points.findIndex(({ writes }, index) => writes > 0 && index > silent);
-  if (answered < 0) {
-    return { fromMs, endMs: nowMs, isOpen: true };
-  }
-  return { fromMs, endMs: isInGap(answered) && !isInGap(answered + 1) ? gap.endMs : startOf(answered), isOpen: false };
+  return silences;
+}
+
+/** A gap also ends when its writes are refused or given up, so all `gaps` of one silence are one pause. The rest of it may be idleness. */
+function pauseIn(silence: Period, gaps: readonly Period[], nowMs: number, isBlocked: boolean): Period {
+  const fromMs = Math.max(nowMs - SHOWN_MS, silence.fromMs - PIECE_MS, Math.min(...gaps.map((gap) => gap.fromMs)));
+  // A server that is cut off goes on waiting while the others answer.
+  const lastMs = Math.max(...gaps.map(({ endMs }) => (endMs > silence.endMs + PIECE_MS + GAP_END_LATE_MS ? silence.endMs : endMs)));
+  const isOpen = silence.endMs === nowMs && (isBlocked || lastMs >= nowMs - PIECE_MS);
+  return { fromMs, endMs: isOpen ? nowMs : lastMs };
+}
+
+function overlaps(a: Period, b: Period): boolean {
+  return a.fromMs < b.endMs && b.fromMs < a.endMs;
 }
 
 export function lengthOf({ fromMs, endMs }: Period): number {

@@ -5,7 +5,7 @@
 import type { JSX } from "preact";
 import { duration } from "../../../parts/format.ts";
 import { useWidth } from "../../../parts/use-width.ts";
-import { lengthOf, type Pause, SHOWN_MS, SHOWN_PIECES } from "./series.ts";
+import { lengthOf, type Period, SHOWN_MS, SHOWN_PIECES } from "./series.ts";
 
 const HEIGHT = 84;
 /** Room for the names of gaps above the lines, or of times below them. */
@@ -29,7 +29,7 @@ type Props = {
   /** The label of a value on the vertical axis. */
   readonly nameOf: (value: number) => string;
   readonly endMs: number;
-  readonly pauses: readonly Pause[];
+  readonly pauses: readonly Period[];
   /** Whether gaps are named in this strip; the other one names the times. */
   readonly namesGaps: boolean;
 };
@@ -42,7 +42,7 @@ export function Strip(props: Props): JSX.Element {
 function Lines({ label, lines, nameOf, endMs, pauses, namesGaps, width }: Props & { readonly width: number }): JSX.Element {
   const xOf = (ms: number): number => ((ms - endMs) / SHOWN_MS + 1) * width;
   const [top, bottom] = namesGaps ? [ROOM, HEIGHT] : [0, HEIGHT - ROOM];
-  const named = namesGaps ? namedOf(pauses, xOf, width) : new Map<Pause, Name>();
+  const named = namesGaps ? namedOf(pauses, xOf, width) : new Map<Period, Name>();
   const highest = Math.max(0, ...lines.flatMap((line) => line.map((value) => value ?? 0)));
   const most = roundUp(Math.max(1, highest));
   const yOf = (value: number): number => bottom - 1 - (value / most) * (bottom - top - 2);
@@ -66,28 +66,24 @@ function Lines({ label, lines, nameOf, endMs, pauses, namesGaps, width }: Props 
   );
 }
 
-type Name = { readonly text: string; readonly x: number; readonly anchor: "start" | "end" };
+type Name = { readonly text: string; readonly x: number; readonly end: number };
 type Place = { readonly x: number; readonly size: number };
 
 /** Where a gap is drawn: never outside, and never too narrow to be seen. */
-function placeOf({ fromMs, endMs }: Pause, xOf: (ms: number) => number, width: number): Place {
+function placeOf({ fromMs, endMs }: Period, xOf: (ms: number) => number, width: number): Place {
   const x = Math.max(0, Math.min(xOf(fromMs), width - GAP_WIDTH_MIN));
   return { x, size: Math.max(GAP_WIDTH_MIN, Math.min(xOf(endMs), width) - x) };
 }
 
-/** The labels that fit: first that of the ongoing gap, then those of the longest. */
-function namedOf(pauses: readonly Pause[], xOf: (ms: number) => number, width: number): ReadonlyMap<Pause, Name> {
-  const names = new Map<Pause, Name>();
-  const taken: Array<readonly [from: number, end: number]> = [];
-  for (const pause of pauses.toSorted((a, b) => Number(b.isOpen) - Number(a.isOpen) || lengthOf(b) - lengthOf(a))) {
-    const { x, size } = placeOf(pause, xOf, width);
-    const length = duration(lengthOf(pause) * 1000);
-    const text = pause.isOpen ? `no write for ${length}` : `${length} without a write`;
-    const isLate = x + text.length * LETTER > width;
-    const [from, end] = isLate ? [x + size - text.length * LETTER, x + size] : [x, x + text.length * LETTER];
-    if (from >= 0 && taken.every((other) => end + LETTER <= other[0] || other[1] + LETTER <= from)) {
-      names.set(pause, { text, x: isLate ? end : from, anchor: isLate ? "end" : "start" });
-      taken.push([from, end]);
+/** The labels that fit, first those of the longest. They say "seen", because a server forgets its writes when it ends. */
+function namedOf(pauses: readonly Period[], xOf: (ms: number) => number, width: number): ReadonlyMap<Period, Name> {
+  const names = new Map<Period, Name>();
+  for (const pause of pauses.toSorted((a, b) => lengthOf(b) - lengthOf(a))) {
+    const text = `no write seen for at least ${duration(lengthOf(pause) * 1000)}`;
+    const x = Math.min(placeOf(pause, xOf, width).x, width - text.length * LETTER);
+    const end = x + text.length * LETTER;
+    if ([...names.values()].every((other) => end + LETTER <= other.x || other.end + LETTER <= x)) {
+      names.set(pause, { text, x, end });
     }
   }
   return names;
@@ -100,7 +96,7 @@ function Gap({ x, size, top, bottom, name }: GapProps): JSX.Element {
     <g class="gap">
       <rect class={size > GAP_WIDTH_LINE ? "wide" : ""} x={x} y={top} width={size} height={bottom - top} />
       {name !== undefined && (
-        <text x={name.x} y={ROOM - 5} text-anchor={name.anchor}>
+        <text x={name.x} y={ROOM - 5}>
           {name.text}
         </text>
       )}
