@@ -61,10 +61,10 @@ test("a member that joined by hand counts, and no button hits it", () => {
   );
 });
 
-test("the script has the token, and the commands in their order", () => {
+test("the script makes a token, and has the commands in their order", () => {
   const costs = [
     { cause: "Cut off server 2", command: "curl two" },
     { cause: "Killed server 1", command: "curl one" },
   ];
-  equal(commandsOf(costs, "a b"), "TOKEN='a b'\n# Killed server 1\ncurl one\n# Cut off server 2\ncurl two\n");
+  equal(commandsOf(costs, "TOKEN=$(make)"), "TOKEN=$(make)\n# Killed server 1\ncurl one\n# Cut off server 2\ncurl two\n");
 });

@@ -63,7 +63,7 @@ function Trials(): JSX.Element | null {
       </p>
       <div class="columns">
         <Servers {...{ now, isOld, onFault }} />
-        <Costs costs={now.costs} messenger={messenger} />
+        <Costs now={now} messenger={messenger} />
       </div>
     </>
   );

@@ -1,9 +1,8 @@
-/** The faults as a script that causes them again. */
+/** The faults as a script that causes them again. It must never hold a token: people pass it on. */
 import type { Cost } from "../../../src/api/gen/trial_pb.ts";
-import { shellWord } from "../../../src/base/shell-word.ts";
 
 /** The oldest first, as they were done. */
-export function commandsOf(costs: readonly Pick<Cost, "cause" | "command">[], token: string): string {
+export function commandsOf(costs: readonly Pick<Cost, "cause" | "command">[], tokenCommand: string): string {
   const steps = costs.toReversed().map(({ cause, command }) => `# ${cause}\n${command}\n`);
-  return `TOKEN=${shellWord(token)}\n${steps.join("")}`;
+  return `${tokenCommand}\n${steps.join("")}`;
 }

@@ -1,17 +1,16 @@
 /** Shows the cost of each fault, and exports the equivalent commands and the client's history. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { type Cost, Trial } from "../../../src/api/gen/trial_pb.ts";
+import { type ProgressResponse, Trial } from "../../../src/api/gen/trial_pb.ts";
 import { messageOf } from "../../../src/base/errors.ts";
-import { useMembers } from "../../members/context.ts";
 import { timeOfDay } from "../../parts/format.ts";
 import { commandsOf } from "./commands.ts";
 import type { Messenger } from "./messenger.ts";
 
 const FILE = "synod-history.jsonl";
 
-export function Costs({ costs, messenger }: { readonly costs: readonly Cost[]; readonly messenger: Messenger }): JSX.Element {
-  const { token } = useMembers().identity;
+export function Costs({ now, messenger }: { readonly now: ProgressResponse; readonly messenger: Messenger }): JSX.Element {
+  const { costs, tokenCommand } = now;
   const [note, setNote] = useState("");
   const tell = (work: Promise<void>, done: string): void => {
     work.then(
@@ -28,9 +27,7 @@ export function Costs({ costs, messenger }: { readonly costs: readonly Cost[]; r
           type="button"
           class="bare small"
           disabled={costs.length === 0 || navigator.clipboard === undefined}
-          onClick={() =>
-            tell(navigator.clipboard.writeText(commandsOf(costs, token)), "Copied. The commands hold your token: keep them private.")
-          }
+          onClick={() => tell(navigator.clipboard.writeText(commandsOf(costs, tokenCommand)), "Copied.")}
         >
           Copy commands
         </button>

@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file trial.proto.
  */
 export const file_trial: GenFile = /*@__PURE__*/
-  fileDesc("Cgt0cmlhbC5wcm90bxIFc3lub2QiIAoPUHJvZ3Jlc3NSZXF1ZXN0Eg0KBWFmdGVyGAEgASgEIqEBChBQcm9ncmVzc1Jlc3BvbnNlEiMKB3NlcnZlcnMYASADKAsyEi5zeW5vZC5UcmlhbFNlcnZlchIdCgZ3cml0ZXMYAyABKAsyDS5zeW5vZC5Xcml0ZXMSGgoFY29zdHMYBCADKAsyCy5zeW5vZC5Db3N0EhIKCnNsb3dlc3RfdXMYBSADKA0SEwoLZmlyc3RfcGllY2UYBiABKARKBAgCEAMijAEKC1RyaWFsU2VydmVyEg4KBm51bWJlchgBIAEoDRIPCgdwcm9jZXNzGAMgASgJEg8KB2N1dF9vZmYYBCABKAgSEQoJc2xvd19kaXNrGAUgASgIEgwKBHNpZGUYCSABKA0SEgoKcmVwbGljYV9pZBgKIAEoDUoECAIQA0oECAYQB0oECAcQCEoECAgQCSKBAQoGV3JpdGVzEhAKCGFuc3dlcmVkGAEgASgEEg4KBmVycm9ycxgCIAEoBBISCgpzbG93ZXN0X3VzGAMgASgNEg8KB2NoZWNrZWQYBCABKAQSDAoEbG9zdBgFIAEoBBIQCghldmlkZW5jZRgGIAEoCRIQCgh3YWl0c19tcxgHIAEoDSKRAQoEQ29zdBIOCgZudW1iZXIYASABKAQSDQoFYXRfbXMYAiABKAQSDQoFY2F1c2UYAyABKAkSDgoGcmVzdWx0GAQgASgJEhMKC2dhcF9mcm9tX21zGAUgASgEEg4KBmdhcF9tcxgJIAEoARIPCgdpc19vcGVuGAcgASgIEg8KB2NvbW1hbmQYCCABKAlKBAgGEAciPwoMRmF1bHRSZXF1ZXN0EgwKBGtpbmQYASABKAkSDwoHc2VydmVycxgCIAMoDRIQCghhc2tlZF9tcxgDIAEoBCIPCg1GYXVsdFJlc3BvbnNlIiMKE1RyaWFsSGlzdG9yeVJlcXVlc3QSDAoEZnJvbRgBIAEoBCIzChRUcmlhbEhpc3RvcnlSZXNwb25zZRINCgVsaW5lcxgBIAEoCRIMCgRuZXh0GAIgASgEMrwBCgVUcmlhbBI7CghQcm9ncmVzcxIWLnN5bm9kLlByb2dyZXNzUmVxdWVzdBoXLnN5bm9kLlByb2dyZXNzUmVzcG9uc2USMgoFRmF1bHQSEy5zeW5vZC5GYXVsdFJlcXVlc3QaFC5zeW5vZC5GYXVsdFJlc3BvbnNlEkIKB0hpc3RvcnkSGi5zeW5vZC5UcmlhbEhpc3RvcnlSZXF1ZXN0Ghsuc3lub2QuVHJpYWxIaXN0b3J5UmVzcG9uc2ViBnByb3RvMw");
+  fileDesc("Cgt0cmlhbC5wcm90bxIFc3lub2QiIAoPUHJvZ3Jlc3NSZXF1ZXN0Eg0KBWFmdGVyGAEgASgEIrgBChBQcm9ncmVzc1Jlc3BvbnNlEiMKB3NlcnZlcnMYASADKAsyEi5zeW5vZC5UcmlhbFNlcnZlchIdCgZ3cml0ZXMYAyABKAsyDS5zeW5vZC5Xcml0ZXMSGgoFY29zdHMYBCADKAsyCy5zeW5vZC5Db3N0EhIKCnNsb3dlc3RfdXMYBSADKA0SEwoLZmlyc3RfcGllY2UYBiABKAQSFQoNdG9rZW5fY29tbWFuZBgHIAEoCUoECAIQAyKMAQoLVHJpYWxTZXJ2ZXISDgoGbnVtYmVyGAEgASgNEg8KB3Byb2Nlc3MYAyABKAkSDwoHY3V0X29mZhgEIAEoCBIRCglzbG93X2Rpc2sYBSABKAgSDAoEc2lkZRgJIAEoDRISCgpyZXBsaWNhX2lkGAogASgNSgQIAhADSgQIBhAHSgQIBxAISgQICBAJIoEBCgZXcml0ZXMSEAoIYW5zd2VyZWQYASABKAQSDgoGZXJyb3JzGAIgASgEEhIKCnNsb3dlc3RfdXMYAyABKA0SDwoHY2hlY2tlZBgEIAEoBBIMCgRsb3N0GAUgASgEEhAKCGV2aWRlbmNlGAYgASgJEhAKCHdhaXRzX21zGAcgASgNIpEBCgRDb3N0Eg4KBm51bWJlchgBIAEoBBINCgVhdF9tcxgCIAEoBBINCgVjYXVzZRgDIAEoCRIOCgZyZXN1bHQYBCABKAkSEwoLZ2FwX2Zyb21fbXMYBSABKAQSDgoGZ2FwX21zGAkgASgBEg8KB2lzX29wZW4YByABKAgSDwoHY29tbWFuZBgIIAEoCUoECAYQByI/CgxGYXVsdFJlcXVlc3QSDAoEa2luZBgBIAEoCRIPCgdzZXJ2ZXJzGAIgAygNEhAKCGFza2VkX21zGAMgASgEIg8KDUZhdWx0UmVzcG9uc2UiIwoTVHJpYWxIaXN0b3J5UmVxdWVzdBIMCgRmcm9tGAEgASgEIjMKFFRyaWFsSGlzdG9yeVJlc3BvbnNlEg0KBWxpbmVzGAEgASgJEgwKBG5leHQYAiABKAQyvAEKBVRyaWFsEjsKCFByb2dyZXNzEhYuc3lub2QuUHJvZ3Jlc3NSZXF1ZXN0Ghcuc3lub2QuUHJvZ3Jlc3NSZXNwb25zZRIyCgVGYXVsdBITLnN5bm9kLkZhdWx0UmVxdWVzdBoULnN5bm9kLkZhdWx0UmVzcG9uc2USQgoHSGlzdG9yeRIaLnN5bm9kLlRyaWFsSGlzdG9yeVJlcXVlc3QaGy5zeW5vZC5UcmlhbEhpc3RvcnlSZXNwb25zZWIGcHJvdG8z");
 
 /**
  * @generated from message synod.ProgressRequest
@@ -70,6 +70,13 @@ export type ProgressResponse = Message<"synod.ProgressResponse"> & {
    * @generated from field: uint64 first_piece = 6;
    */
   firstPiece: bigint;
+
+  /**
+   * The shell command that puts a new token into $TOKEN. It holds no credential, and works only for those who have the secret.
+   *
+   * @generated from field: string token_command = 7;
+   */
+  tokenCommand: string;
 };
 
 /**
@@ -238,7 +245,7 @@ export type Cost = Message<"synod.Cost"> & {
   isOpen: boolean;
 
   /**
-   * The shell command that causes it again, given the page's token in $TOKEN; empty if `synod up` did not cause it.
+   * The shell command that causes it again, given a token in $TOKEN; empty if `synod up` did not cause it.
    *
    * @generated from field: string command = 8;
    */

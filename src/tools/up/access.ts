@@ -75,6 +75,13 @@ export function clientFlags({ servers, dataDirShown }: UpPlan, { scheme, secretF
   return `${endpoints} ${secretFile === undefined ? "--user root" : `--secret-file ${shellWord(secretFile)}`}`;
 }
 
+/** The shell command that sets $TOKEN to a new token of the web page, from any folder. */
+export function tokenCommand({ servers }: UpPlan, { secretFile }: Access): string {
+  const endpoints = shellWord(servers.map(({ clientAddress }) => clientAddress).join());
+  const secret = secretFile === undefined ? "" : ` --secret-file ${shellWord(secretFile)}`;
+  return `TOKEN=$(cd ${shellWord(process.cwd())} && ${asTyped("synod console")} --endpoints ${endpoints}${secret} | cut -d= -f2)`;
+}
+
 function openSecret(path: string): string {
   openSecretFile(path, randomBytes); // created now, because the first server would create it too late for us
   return readKeyText(path);

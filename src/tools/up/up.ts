@@ -75,7 +75,7 @@ export async function runUp(job: Job): Promise<number> {
     }
   });
   const options = { endpoints: plan.servers.map((server) => server.clientAddress), ...secretOptions(access) };
-  const trial = new Trial(cluster, await job.dialAdmin(options), job.dial(options), access.scheme);
+  const trial = new Trial(cluster, await job.dialAdmin(options), job.dial(options), access);
   cluster.answer = trial.answer;
   cluster.onWarning = warningsOnce((text) => reports.warn(asTyped(harmless(text))));
   const trace = new Trace(plan);

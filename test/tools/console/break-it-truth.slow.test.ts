@@ -2,12 +2,13 @@
 /** Break it charges each outage to its cause, knows servers by their ids, and gives commands that work. */
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import type { ChildProcess } from "node:child_process";
+import { dirname } from "node:path";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
 import { Admin } from "../../../src/api/gen/admin_pb.ts";
 import { Trial } from "../../../src/api/gen/trial_pb.ts";
 import { COSTS_MAX } from "../../../src/tools/up/trial/costs.ts";
-import { ending, spawnProgram, spawnSynod } from "../../support/processes.ts";
+import { ending, SECRET, spawnProgram, spawnSynod } from "../../support/processes.ts";
 import { serverTimeouts } from "../../support/timeouts.ts";
 import type { Up } from "../../support/up.ts";
 import { until } from "../../support/wait.ts";
@@ -59,14 +60,15 @@ test("Break it says what happened", { skip: LACKS_BROWSER }, async (t) => {
       match(await costs(page).first().innerText(), /^Undid everything.*Writes had stopped before, and resumed [\d.]+ m?s later\./s);
     });
 
-    await t.test("the copied commands cause the same faults again, and signal no process", async () => {
+    await t.test("the copied commands cause the same faults again, hold no credential, and signal no process", async () => {
       await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
       await click(page, "Copy commands");
       await says(page, "Copied");
       const script = String(await page.evaluate("navigator.clipboard.readText()"));
       doesNotMatch(script, /^kill /m);
+      ok(!script.includes(up.token) && !script.includes(SECRET), script);
       const before = await causesOf(up);
-      await ending(spawnProgram("sh", ["-c", script], { cwd: up.folder }));
+      await ending(spawnProgram("sh", ["-c", script], { env: { PATH: `${dirname(process.execPath)}:${process.env["PATH"]}` } }));
       deepEqual(await causesOf(up), [...before, ...before]);
       await says(page, /4 of 4 voters.* It goes on\./);
     });

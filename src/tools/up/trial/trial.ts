@@ -22,6 +22,7 @@ import type { Caller } from "../../../client/calls/caller.ts";
 import type { AdminClient } from "../../../connect/admin-client.ts";
 import { EXIT_STATUS } from "../../../core/server/lifecycle/exit-status.ts";
 import { GRPC_STATUS } from "../../../grpc/terms/status.ts";
+import { type Access, tokenCommand } from "../access.ts";
 import type { Cluster } from "../cluster.ts";
 import { describeEnding, type Ending, type ServerProcess } from "../server-process.ts";
 import { Costs, type Impact } from "./costs.ts";
@@ -42,6 +43,7 @@ export class Trial {
   readonly lookout: Lookout;
   private readonly cluster: Cluster;
   private readonly scheme: string;
+  private readonly tokenCommand: string;
   private readonly costs = new Costs();
   private readonly latencies = new Latencies();
   private readonly history = new TrialHistory();
@@ -50,10 +52,11 @@ export class Trial {
   private wantedUntil = 0;
   private isAtWork = false;
 
-  /** `scheme`: "http" or "https", for the commands that the page shows. */
-  constructor(cluster: Cluster, admin: AdminClient, caller: Caller, scheme: string) {
+  /** `access` is for the commands that the page shows. */
+  constructor(cluster: Cluster, admin: AdminClient, caller: Caller, access: Access) {
     this.cluster = cluster;
-    this.scheme = scheme;
+    this.scheme = access.scheme;
+    this.tokenCommand = tokenCommand(cluster.plan, access);
     this.lookout = new Lookout(cluster, admin);
     this.writer = new Writer({
       servers: caller.settings.endpoints.map((endpoint) => caller.servers.connectionTo(endpoint)),
@@ -231,6 +234,7 @@ export class Trial {
       costs: this.costs.list(now()),
       slowestUs: [...slowestUs],
       firstPiece: BigInt(first),
+      tokenCommand: this.tokenCommand,
     };
   }
 
@@ -263,7 +267,7 @@ export class Trial {
   private commandOf(kind: FaultKind | "undo", servers: readonly number[]): string {
     const address = this.answering(kind !== "undo" && FAULTS[kind].silences ? servers : []);
     const request = `-H "authorization: Bearer $TOKEN" -d '${JSON.stringify({ kind, servers })}'`;
-    return address === undefined ? "" : `curl --retry 5 --retry-connrefused ${request} ${this.scheme}://${address}/synod/Trial/Fault`;
+    return address === undefined ? "" : `curl -sS --retry 5 --retry-connrefused ${request} ${this.scheme}://${address}/synod/Trial/Fault`;
   }
 }
 
