@@ -1,7 +1,6 @@
 /** The members as a table, with what can be done to each. */
 import type { JSX } from "preact";
 import type { Member, StatusResponse } from "../../../src/api/gen/admin_pb.ts";
-import { LAG_USUAL_MAX } from "../../../src/api/operator/diagnosis.ts";
 import type { ServerRow } from "../../../src/api/operator/gather.ts";
 import { memberNote, membersOf } from "../../../src/api/operator/members.ts";
 import type { Cluster } from "../../members/members.ts";
@@ -97,8 +96,8 @@ function Buttons({ member, changes, onLeave }: Pick<Props, "changes" | "onLeave"
   );
 }
 
-function isBehind({ lag }: Member): boolean {
-  return lag === undefined || lag > LAG_USUAL_MAX;
+function isBehind({ lag, behind }: Member): boolean {
+  return lag === undefined || behind;
 }
 
 /** The part of a member, and a note on it. Of one that the page cannot ask, they tell what `view` knows. */

@@ -56,7 +56,7 @@ export type Trouble =
   | { readonly kind: "behind"; readonly servers: readonly Member[] };
 
 /** A server that keeps up lacks no more slots than are in flight, by default. */
-export const LAG_USUAL_MAX = 64n;
+const LAG_USUAL_MAX = 64n;
 
 export function diagnose(rows: readonly ServerRow[]): Diagnosis {
   const answers = rows.flatMap((row) => row.status ?? []);

@@ -132,7 +132,7 @@ function responseOf(status: ServerStatus, { memoryBytes, isBreakable, proofs }: 
       absence: member.absence ?? "",
       answeredLately: member.answeredLately ?? false,
       disk: member.disk === "ok" ? "" : member.disk,
-      ...(member.lag === null ? {} : { lag: BigInt(member.lag) }),
+      ...(member.lag === null ? {} : { lag: BigInt(member.lag), behind: member.lag > status.windowSlots }),
     })),
     boot: BigInt(replica.boot),
     failRate: status.failRate,

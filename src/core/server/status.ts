@@ -37,6 +37,8 @@ export type ServerStatus = {
   readonly failRate: number;
   /** How long a silent voter keeps its vote; 0: for ever. */
   readonly removeAfterMs: number;
+  /** A member that lacks more slots gets no vote. */
+  readonly windowSlots: number;
   readonly replica: ReplicaStatus;
   readonly applied: number;
   readonly store: KvStats;
@@ -60,7 +62,7 @@ export function replicaStatusOf({ replica, pulse }: Pick<Parts, "replica" | "pul
 /** `unreadable` says why the server applies nothing more, if it does not. */
 export function serverStatusOf(parts: Parts, chores: readonly Chore[], unreadable: string | null): ServerStatus {
   const { config, storage } = parts;
-  const { version, clientAddress, dataDir, failRate } = config;
+  const { version, clientAddress, dataDir, failRate, windowSlots } = config;
   const removeAfterMs = config.quorum === "majority" ? 0 : config.removeAfterMs;
   const replica = replicaStatusOf(parts);
   return {
@@ -70,6 +72,7 @@ export function serverStatusOf(parts: Parts, chores: readonly Chore[], unreadabl
     dataDir,
     failRate,
     removeAfterMs,
+    windowSlots,
     replica,
     applied: parts.applier.applied,
     store: parts.applier.store.stats(),

@@ -24,16 +24,19 @@ test("changes of the members", { skip: LACKS_BROWSER }, async (t) => {
     const ask = (index: number) => page.getByRole("button", { name: `Remove… server ${ids[index]}` });
     const promote = page.getByRole("button", { name: "Promote" });
 
-    await t.test("Promote is not offered while the server catches up", async () => {
-      await promote.waitFor();
+    await t.test("Promote is offered unless the coordinator says that the server catches up", async () => {
       // A real server is behind for too short a time, so the lag in the real answers is raised.
+      let lag = '"lag":"5000","behind":true';
+      await promote.waitFor();
       await page.route(STATUS, async (route) => {
         const response = await route.fetch();
-        await route.fulfill({ response, body: (await response.text()).replaceAll(/"lag":"\d+"/g, '"lag":"5000"') });
+        await route.fulfill({ response, body: (await response.text()).replaceAll(/"lag":"\d+"(,"behind":true)?/g, lag) });
       });
       try {
         await promote.waitFor({ state: "detached" });
         await rowOf(page, learner).getByText("catches up").waitFor();
+        lag = '"lag":"1000"'; // as with a window_slots of 4096
+        await promote.waitFor();
       } finally {
         await page.unrouteAll({ behavior: "ignoreErrors" });
       }
