@@ -13,6 +13,7 @@ import { Identity } from "./identity.ts";
 import { Members } from "./members.ts";
 import { afterRunning, Patience } from "./patience.ts";
 import { Probes } from "./probes.ts";
+import type { Send } from "./relay.ts";
 import { Statuses } from "./statuses.ts";
 
 type Played = { readonly endpoint: string; readonly asked: IncomingMessage[]; readonly end: () => void };
@@ -148,6 +149,30 @@ test("servers that stop answering keep their names, and a removed one leaves the
   servers[1]?.end();
   deepEqual(await ids(), [-1, -2]);
   equal((await page.gather()).isBreakable, true);
+});
+
+test("a newcomer is not called slow because a removed server at its address was", async (t) => {
+  const at = (id: number) => ({ replicaId: BigInt(id), paxosAddress: `10.0.0.${id}:9000`, kind: "voter", live: true });
+  const members: Array<ReturnType<typeof at> & { clientAddress: string }> = [];
+  const home = await play(t, () => statusOf(1, { role: "coordinator", members, voters: members }));
+  const other = await play(t, () => statusOf(Number(members[1]?.replicaId), { members, voters: members }));
+  members.push({ ...at(1), clientAddress: home.endpoint }, { ...at(2), clientAddress: other.endpoint });
+  let frozen: PromiseWithResolvers<Response> | undefined;
+  const send: Send = (url, init) => (url.includes(other.endpoint) && frozen?.promise) || fetch(url, init);
+  const page = new Members({ home: home.endpoint, scheme: "http:", token: "", send });
+  await page.gather();
+  frozen = Promise.withResolvers();
+  deepEqual((await page.gather()).slow, [other.endpoint]);
+
+  members.pop();
+  frozen.reject(new TypeError("the process was killed"));
+  await page.gather();
+  equal((await page.gather()).rows.length, 1);
+
+  frozen = undefined;
+  members.push({ ...at(3), clientAddress: other.endpoint });
+  const { rows, slow } = await page.gather();
+  deepEqual([rows.map(({ replicaId }) => replicaId), slow], [[1, 3], []]);
 });
 
 test("a late server keeps its status until its request fails, or the coordinator has lost it", async (t) => {

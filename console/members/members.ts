@@ -79,13 +79,18 @@ export class Members {
 
   /** Asks every server for its status, and moves to a better one where there is one. */
   async gather(): Promise<Cluster> {
-    const status: Asker["status"] = async ({ endpoint }) => this.probes.addTo(await this.statuses.of(endpoint), endpoint);
+    const asked = new Set<string>();
+    const status: Asker["status"] = async ({ endpoint }) => {
+      asked.add(endpoint);
+      return this.probes.addTo(await this.statuses.of(endpoint), endpoint);
+    };
     const [gathered, isHomeUp] = await Promise.all([
       gatherStatus({ status, refusalOf, isStarting }, this.endpoints),
       this.endpoints.includes(this.home)
         ? this.statuses.of(this.home).then(() => true, servesPage)
         : isListening(this.destinationOf(this.home), READ_MS_MIN), // sends no token: any program may have a removed server's port
     ]);
+    this.statuses.forgetAllBut(asked);
     const rows = remembered(gathered, this.last?.rows ?? []);
     const slow = rows.flatMap(({ endpoint, status }) => (status !== undefined && this.statuses.isSlow(endpoint) ? [endpoint] : []));
     const isBreakable = this.last?.isBreakable === true || rows.some(({ status }) => status?.breakable);

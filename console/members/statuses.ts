@@ -22,7 +22,7 @@ type Known = {
 
 export class Statuses {
   private readonly ask: (endpoint: string) => Promise<StatusResponse>;
-  private readonly known = new Map<string, Known>();
+  private known = new Map<string, Known>();
 
   constructor(ask: (endpoint: string) => Promise<StatusResponse>) {
     this.ask = ask;
@@ -46,6 +46,11 @@ export class Statuses {
       throw server.last;
     }
     return server.last;
+  }
+
+  /** A removed server's last status must not judge the others, nor pass for that of a newcomer at its address. */
+  forgetAllBut(endpoints: ReadonlySet<string>): void {
+    this.known = new Map([...this.known].filter(([endpoint]) => endpoints.has(endpoint)));
   }
 
   isSlow(endpoint: string): boolean {
