@@ -16,7 +16,7 @@ export const top: Command = {
     "-n, --count <n>": "print so many samples, and end",
   },
   notes: `A terminal gets a live table, until q or Ctrl-C. A pipe gets a line of JSON for each sample.
-A caller is a user, or else an address. While authentication is enabled, --by caller needs root.
+A caller is a user, or else a machine, with all its connections. While authentication is enabled, --by caller needs root.
 On etcd, --by prefix watches all keys, and so sees writes only.
 With --count, the exit status is 5 if a sample lacks a server.
 
@@ -26,7 +26,6 @@ Columns, added up over all servers:
   IN, OUT        bytes of requests and of answers; by caller, OUT includes watch events
   OTHER          calls for leases, locks, logins and status; a stream is one call
   WAITING        calls that have no answer yet
-  CONNECTION     the caller's busiest recent connection
 
 By caller, a second table has the certificates that are connected, or have connected within 26 hours to a server that still runs.
 One leaves when its host changes to another of the same name.
@@ -34,7 +33,8 @@ One leaves when its host changes to another of the same name.
   CA             the start of the SHA-256 fingerprint of its CA in client_ca
 
 Rates by prefix are estimates beyond 1,000 requests in a sample. A range or a transaction counts under one of its keys.
-In JSON, null is an unknown rate, and "missing" names the servers that were not counted.`,
+In JSON, null is an unknown rate, and "missing" names the servers that were not counted.
+"connection" is one of the caller's recent connections, which may be closed by now.`,
   run: async (job) => (await import("./top.ts")).runTop(job),
 };
 

@@ -64,9 +64,9 @@ test("the table names the server that it lacks", async () => {
     "14:02:11  per second, at 1 of 2 servers",
     "Incomplete: db2:8000 does not answer.",
     "",
-    "CALLER    WRITES  READS  REFUSED     IN  OUT  OTHER  WAITING  CONNECTION",
-    "importer  21,480      0        0  2 KiB  0 B      0    4,096  10.0.0.1:7",
-    "web            0    340      0.2    0 B  0 B      0        0  10.0.0.1:7",
+    "CALLER    WRITES  READS  REFUSED     IN  OUT  OTHER  WAITING",
+    "importer  21,480      0        0  2 KiB  0 B      0    4,096",
+    "web            0    340      0.2    0 B  0 B      0        0",
   ]);
   const narrow = await sampleLines({ tables: [table], missing: [] }, { ...CALLERS, order: "out" }, TIME, { ...WIDE, columns: 52 });
   equal(narrow[2], "CALLER    WRITES  READS  REFUSED     IN  OUT");

@@ -11,7 +11,7 @@ export type View = Pick<Source, "kind" | "notes"> & { readonly by: "prefix" | "c
 /** Of the terminal. */
 export type Size = { readonly columns: number; readonly rows: number };
 
-type Line = Rates & Partial<Pick<RateRow, "waiting" | "connection">>;
+type Line = Rates & Partial<Pick<RateRow, "waiting">>;
 type Column = readonly [heading: string, text: (line: Line) => string];
 
 const size = (bytes: number): string => formatBytes(Math.ceil(bytes));
@@ -28,10 +28,9 @@ const OF_CALLERS: readonly Column[] = [
   ...COUNTED,
   ["OTHER", ({ otherCalls }) => rateText(otherCalls)],
   ["WAITING", ({ waiting }) => (waiting === undefined ? "" : rateText(waiting))],
-  ["CONNECTION", ({ connection = "" }) => printable(connection)],
 ];
 /** The order in which a narrow terminal loses columns. It keeps the one that the rows are sorted by. */
-const DISPENSABLE = ["OTHER", "WAITING", "OUT", "CONNECTION", "IN", "REFUSED", "READS"];
+const DISPENSABLE = ["OTHER", "WAITING", "OUT", "IN", "REFUSED", "READS"];
 /** Columns go before a name is cut shorter than this. */
 const NAME_COLUMNS_MIN = 24;
 const GAP_COLUMNS = 2;
