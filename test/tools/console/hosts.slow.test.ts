@@ -36,12 +36,13 @@ await networkTest(import.meta.url, "a page outlives its server, on separate host
 
 /** The page goes on, also with the server that joined after it was loaded. */
 async function loseOwnServer(page: Page, cluster: Cluster): Promise<void> {
-  const name = `server ${(await cluster.statusOf(0)).replicaId}`;
+  const { replicaId } = await cluster.statusOf(0);
   await cluster.server(0).kill();
   await verdictAfter(page, /^Server \d does not answer\. Clients notice nothing\.$/);
   await goTo(page, "Members");
-  await page.getByRole("button", { name: `Remove… ${name}` }).click();
-  await page.getByRole("button", { name: `Remove ${name}`, exact: true }).click();
+  await rowOf(page, cluster.server(0)).waitFor();
+  // A page that removes its own server moves to another one.
+  await cluster.admin().changeMembers({ kind: "remove", replica: Number(replicaId) });
   await rowOf(page, cluster.server(0)).waitFor({ state: "detached" });
 }
 
