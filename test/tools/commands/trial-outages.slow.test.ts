@@ -1,10 +1,10 @@
 // Only in a full run.
-/** For every number of live servers, the test client of Break it has errors and outages exactly when an independent client has them. */
+/** For every number of live servers, the test client of Break it has errors and outages when an independent client has them, and as long. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { Admin } from "../../../src/api/gen/admin_pb.ts";
-import { Trial } from "../../../src/api/gen/trial_pb.ts";
+import { type Cost, Trial } from "../../../src/api/gen/trial_pb.ts";
 import { utf8Encode } from "../../../src/base/utf8.ts";
 import { Caller } from "../../../src/client/calls/caller.ts";
 import { KV } from "../../../src/client/wire/etcd.ts";
@@ -20,15 +20,19 @@ const SHRINKS_TO_ONE = { SYNOD_MIN_VOTERS: "1", SYNOD_REMOVE_AFTER_MS: "3500" };
 
 type Counts = { answered: number; errors: number };
 
-/** Writes with the client library, until it is disposed. */
-function independentClient(up: Up): { readonly counts: Counts } & AsyncDisposable {
+/** Writes with the client library, until it is disposed. `answersMs` are the times of its answers, by the wall clock. */
+function independentClient(up: Up): { readonly counts: Counts; readonly answersMs: readonly number[] } & AsyncDisposable {
   const caller = new Caller(up.endpoints);
   const counts = { answered: 0, errors: 0 };
+  const answersMs: number[] = [];
   const stop = new AbortController();
   const write = async (): Promise<void> => {
     while (!stop.signal.aborted) {
       await caller.writeIdempotent(KV.put, { key: utf8Encode("other"), value: utf8Encode("1") }, { timeoutMs: GIVE_UP_MS }).then(
-        () => counts.answered++,
+        () => {
+          counts.answered++;
+          answersMs.push(Date.now());
+        },
         () => counts.errors++,
       );
       await delay(10);
@@ -37,6 +41,7 @@ function independentClient(up: Up): { readonly counts: Counts } & AsyncDisposabl
   const writing = write();
   return {
     counts,
+    answersMs,
     async [Symbol.asyncDispose]() {
       stop.abort();
       await writing;
@@ -63,6 +68,17 @@ async function observe(up: Up, other: Counts, isEnough: (own: Counts, other: Cou
 async function checkNoOutage(up: Up, other: Counts): Promise<void> {
   const [own, others] = await observe(up, other, (a, b) => a.errors > 0 || (a.answered > WRITES && b.answered > 0));
   deepEqual([own.errors, others.errors], [0, 0]);
+}
+
+/**
+ * Compares the outage around `duringMs`. Each client gives a request up after GIVE_UP_MS, and makes a new one. So if the outages began or
+ * ended further apart, a whole request of one client would have failed while the other was served.
+ */
+function checkSameOutage({ gapFromMs, gapMs }: Cost, answersMs: readonly number[], duringMs: number): void {
+  const fromMs = Number(answersMs.findLast((atMs) => atMs < duringMs));
+  const lengthMs = Number(answersMs.find((atMs) => atMs >= duringMs)) - fromMs;
+  const both = `Break it: ${gapMs} ms from ${gapFromMs}; the independent client: ${lengthMs} ms from ${fromMs}`;
+  ok(Math.abs(Number(gapFromMs) - fromMs) < GIVE_UP_MS && Math.abs(gapMs - lengthMs) < GIVE_UP_MS, both);
 }
 
 async function awaitVoters(up: Up, count: number): Promise<void> {
@@ -104,7 +120,8 @@ for (const size of [3, 5]) {
           await observe(up, client.counts, (own, other) => own.answered > 0 && other.answered > 0);
           const [undo, cost] = (await up.call(Trial.method.progress, {})).costs;
           match(undo?.result ?? "", /Writes had stopped before, and resumed [\d.]+ m?s later\./);
-          ok(Number(cost?.gapFromMs) + Number(cost?.gapMs) > undoneMs, cost?.result);
+          ok(cost !== undefined && Number(cost.gapFromMs) + cost.gapMs > undoneMs, cost?.result);
+          checkSameOutage(cost, client.answersMs, undoneMs);
         });
       }
 
