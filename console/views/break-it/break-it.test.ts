@@ -30,13 +30,14 @@ test("faults that share a while without a write are one gap; a few milliseconds 
 });
 
 test("each button does a fault or takes it back", () => {
-  const labels = (changes: Partial<Parameters<typeof choicesOf>[0]>): string =>
-    choicesOf(server(1, changes))
+  const labels = (changes: Partial<Parameters<typeof choicesOf>[0]>, others = [server(2)]): string =>
+    choicesOf(server(1, changes), [server(1, changes), ...others])
       .map(({ label, isPossible }) => (isPossible ? label : `(${label})`))
       .join(" ");
   equal(labels({}), "Kill Pause Cut off Slow disk");
   equal(labels({ process: "ended" }), "Start (Pause) Cut off Slow disk");
   equal(labels({ process: "paused", cutOff: true, slowDisk: true }), "Kill Resume Reconnect Fix disk");
+  equal(labels({}, [server(2, { process: "paused" })]), "(Kill) (Pause) Cut off Slow disk");
 });
 
 test("the buttons for all begin with the coordinator, and leave one server for the page", () => {

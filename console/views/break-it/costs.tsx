@@ -23,14 +23,16 @@ export function Costs({ now, messenger }: { readonly now: ProgressResponse; read
       <div class="row head">
         <h2 id="break-costs">What it cost</h2>
         <span class="push" />
-        <button
-          type="button"
-          class="bare small"
-          disabled={costs.length === 0 || navigator.clipboard === undefined}
-          onClick={() => tell(navigator.clipboard.writeText(commandsOf(costs, tokenCommand)), "Copied.")}
-        >
-          Copy commands
-        </button>
+        {tokenCommand !== "" && (
+          <button
+            type="button"
+            class="bare small"
+            disabled={costs.length === 0 || navigator.clipboard === undefined}
+            onClick={() => tell(navigator.clipboard.writeText(commandsOf(costs, tokenCommand)), "Copied.")}
+          >
+            Copy commands
+          </button>
+        )}
         <button
           type="button"
           class="bare small"

@@ -14,14 +14,15 @@ type State = Pick<TrialServer, "number" | "process" | "cutOff" | "slowDisk">;
 
 const WORDS = ["none", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine"];
 
-/** The buttons of one server. */
-export function choicesOf({ number, process, cutOff, slowDisk }: State): readonly Choice[] {
+/** The buttons of one server among `all`. */
+export function choicesOf({ number, process, cutOff, slowDisk }: State, all: readonly State[]): readonly Choice[] {
   const isThere = process !== "ended";
+  const isLast = process === "running" && all.filter((server) => server.process === "running").length === 1;
   const one = (isOn: boolean, [kind, label]: readonly [string, string], [undoKind, undoLabel]: readonly [string, string]) =>
     ({ kind: isOn ? undoKind : kind, label: isOn ? undoLabel : label, isOn, servers: [number] }) as const;
   return [
-    { ...one(!isThere, ["kill", "Kill"], ["start", "Start"]), isPossible: true },
-    { ...one(process === "paused", ["pause", "Pause"], ["resume", "Resume"]), isPossible: isThere },
+    { ...one(!isThere, ["kill", "Kill"], ["start", "Start"]), isPossible: !isLast },
+    { ...one(process === "paused", ["pause", "Pause"], ["resume", "Resume"]), isPossible: isThere && !isLast },
     { ...one(cutOff, ["cut-off", "Cut off"], ["reconnect", "Reconnect"]), isPossible: true },
     { ...one(slowDisk, ["slow-disk", "Slow disk"], ["restore-disk", "Fix disk"]), isPossible: true },
   ];

@@ -73,6 +73,7 @@ export type ProgressResponse = Message<"synod.ProgressResponse"> & {
 
   /**
    * The shell command that puts a new token into $TOKEN. It holds no credential, and works only for those who have the secret.
+   * Empty with TLS, where no command works: `synod up` does not know which certificates curl would need.
    *
    * @generated from field: string token_command = 7;
    */

@@ -10,10 +10,10 @@ import { Trial } from "../../../src/api/gen/trial_pb.ts";
 import { COSTS_MAX } from "../../../src/tools/up/trial/costs.ts";
 import { ending, SECRET, spawnProgram, spawnSynod } from "../../support/processes.ts";
 import { serverTimeouts } from "../../support/timeouts.ts";
-import type { Up } from "../../support/up.ts";
+import { Up } from "../../support/up.ts";
 import { until } from "../../support/wait.ts";
 import { click, command, costs, openAt, rowOf, says, withUp } from "./break-it-page.ts";
-import { LACKS_BROWSER } from "./browser.ts";
+import { LACKS_BROWSER, withPages } from "./browser.ts";
 import { goTo } from "./member-rows.ts";
 
 const causesOf = async (up: Up): Promise<readonly string[]> =>
@@ -43,14 +43,25 @@ test("Break it says what happened", { skip: LACKS_BROWSER }, async (t) => {
 
     await t.test("on a phone, the refusal of a Kill is in sight", async () => {
       await page.setViewportSize({ width: 390, height: 600 });
-      for (const id of [2, 3, 4]) {
+      for (const id of [2, 3]) {
         await click(page, `Kill: server ${id}`);
         await rowOf(page, id).getByText("ended").waitFor();
       }
-      await rowOf(page, 1).evaluate((row) => row.scrollIntoView());
-      await click(page, "Kill: server 1");
+      // Somebody else is a moment faster.
+      await page.route("**/Trial/Fault", async (route) => {
+        await up.call(Trial.method.fault, { kind: "kill", servers: [4] });
+        await route.continue();
+      });
+      await rowOf(page, 4).evaluate((row) => row.scrollIntoView());
+      await click(page, "Kill: server 4");
       const box = await page.getByText("Your last click failed").boundingBox();
       ok(box !== null && box.y >= 0 && box.y + box.height <= 600, JSON.stringify(box));
+      await page.unrouteAll();
+    });
+
+    await t.test("the last running server cannot be killed or paused", async () => {
+      await rowOf(page, 4).getByText("ended").waitFor();
+      deepEqual(await rowOf(page, 1).getByRole("button", { disabled: true }).allInnerTexts(), ["Kill", "Pause"]);
     });
 
     await t.test("the rest of an outage is not charged to the undo", async () => {
@@ -133,4 +144,18 @@ test("Break it says what happened", { skip: LACKS_BROWSER }, async (t) => {
       await ending(joiner);
     }
   });
+});
+
+test("with TLS, whose certificates curl would not trust, there are no commands to copy", { skip: LACKS_BROWSER }, async () => {
+  const up = await Up.start(1, { SYNOD_SELF_SIGNED: "true" });
+  try {
+    await withPages(async (visit) => {
+      const page = await visit(`https://${up.endpoints[0]}/#token=${up.token}`);
+      await goTo(page, "Break it");
+      await page.getByRole("button", { name: "Save history" }).waitFor();
+      equal(await page.getByRole("button", { name: "Copy commands" }).count(), 0);
+    });
+  } finally {
+    await up.stop();
+  }
 });

@@ -42,7 +42,6 @@ const now = (): number => performance.timeOrigin + performance.now();
 export class Trial {
   readonly lookout: Lookout;
   private readonly cluster: Cluster;
-  private readonly scheme: string;
   private readonly tokenCommand: string;
   private readonly costs = new Costs();
   private readonly latencies = new Latencies();
@@ -55,8 +54,7 @@ export class Trial {
   /** `access` is for the commands that the page shows. */
   constructor(cluster: Cluster, admin: AdminClient, caller: Caller, access: Access) {
     this.cluster = cluster;
-    this.scheme = access.scheme;
-    this.tokenCommand = tokenCommand(cluster.plan, access);
+    this.tokenCommand = access.scheme === "http" ? tokenCommand(cluster.plan, access) : "";
     this.lookout = new Lookout(cluster, admin);
     this.writer = new Writer({
       servers: caller.settings.endpoints.map((endpoint) => caller.servers.connectionTo(endpoint)),
@@ -267,7 +265,7 @@ export class Trial {
   private commandOf(kind: FaultKind | "undo", servers: readonly number[]): string {
     const address = this.answering(kind !== "undo" && FAULTS[kind].silences ? servers : []);
     const request = `-H "authorization: Bearer $TOKEN" -d '${JSON.stringify({ kind, servers })}'`;
-    return address === undefined ? "" : `curl -sS --retry 5 --retry-connrefused ${request} ${this.scheme}://${address}/synod/Trial/Fault`;
+    return address === undefined ? "" : `curl -sS --retry 5 --retry-connrefused ${request} http://${address}/synod/Trial/Fault`;
   }
 }
 
