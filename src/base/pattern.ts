@@ -8,10 +8,12 @@ import { utf8Decode, utf8Encode } from "./utf8.ts";
 export class Pattern {
   private readonly given: BytePattern;
   private readonly folded: BytePattern;
+  private readonly isAscii: boolean;
 
   constructor(text: Uint8Array) {
     this.given = new BytePattern(text);
     this.folded = new BytePattern(fold(text));
+    this.isAscii = isAscii(text, 0, text.length);
   }
 
   /**
@@ -19,7 +21,8 @@ export class Pattern {
    * not text may still have its very bytes.
    */
   isIn(bytes: Uint8Array, from: number, length: number): boolean {
-    if (isAscii(bytes, from, length)) {
+    // Folding takes ten times as long as the search, and few names need it.
+    if (this.isAscii ? !mayFoldToAscii(bytes, from, length) : isAscii(bytes, from, length)) {
       return this.folded.isIn(bytes, from, length);
     }
     const name = fold(bytes.subarray(from, from + length));
@@ -64,6 +67,8 @@ const UPPER_A = 0x41;
 const UPPER_Z = 0x5a;
 const CASE = 0x20;
 const ASCII_MAX = 0x7f;
+/** In UTF-8, a character of several bytes begins with at least this one. */
+const LEAD_BYTE_MIN = 0xc2;
 
 /** Normalizing takes the square of the time of a run of accents, so long runs are broken up, as in Unicode's stream-safe format. */
 const MANY_ACCENTS = /\p{M}{30}/gu;
@@ -73,6 +78,22 @@ const GRAPHEME_JOINER = "\u034f";
 function fold(bytes: Uint8Array): Uint8Array {
   const capitals = utf8Decode(bytes)?.toLowerCase().toUpperCase().replaceAll("I\u0307", "I");
   return capitals === undefined ? bytes : utf8Encode(capitals.replace(MANY_ACCENTS, `$&${GRAPHEME_JOINER}`).normalize());
+}
+
+/** The first two bytes of each character that `fold` turns into ASCII or drops. */
+const FOLDED_TO_ASCII = new Set([..."ßẞİıŉſǰẖẗẘẙẚﬀﬁﬂﬃﬄﬅﬆ\u0307\u037e\u1fef\u212a"].map((one) => twoBytesAt(utf8Encode(one), 0)));
+
+function mayFoldToAscii(bytes: Uint8Array, from: number, length: number): boolean {
+  for (let at = from; at < from + length - 1; at++) {
+    if ((bytes[at] as number) >= LEAD_BYTE_MIN && FOLDED_TO_ASCII.has(twoBytesAt(bytes, at))) {
+      return true;
+    }
+  }
+  return false;
+}
+
+function twoBytesAt(bytes: Uint8Array, at: number): number {
+  return ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
 }
 
 function isAscii(bytes: Uint8Array, from: number, length: number): boolean {
