@@ -48,6 +48,7 @@ export class TabLogin {
     addEventListener("hashchange", ({ oldURL }) => this.takeLink(new URL(oldURL).hash));
     addEventListener("storage", () => {
       if (isLoggedOut(this.members.identity.token)) {
+        clearAddress();
         this.resume({ text: "You have logged out in another tab.", isHot: false });
       }
     });
@@ -65,7 +66,7 @@ export class TabLogin {
     const earlier = storedLogin().user;
     const proceed = (): void => {
       if (earlier !== "" && login.user !== "" && login.user !== earlier) {
-        history.replaceState(null, "", "#"); // the address may name a key of the earlier user
+        clearAddress();
       }
       storeLogin(login);
       this.resume();
@@ -79,7 +80,7 @@ export class TabLogin {
     this.dropDraftsTo("log out", () => {
       storeLogin(VISITOR);
       markLoggedOut(token);
-      history.replaceState(null, "", "#"); // the address may name a key
+      clearAddress();
       this.resume();
       this.update({ needsLogin: user !== "", notice: { text: "Telling the servers of your logout …", isHot: false } });
       void endToken(this.members, { user, token }, cluster).then((notice) => {
@@ -145,4 +146,9 @@ export class TabLogin {
     };
     hasUnsaved() ? this.update({ question: { action, proceed } }) : proceed();
   }
+}
+
+/** The address may name a key that the tab's next user may not read. */
+function clearAddress(): void {
+  history.replaceState(null, "", "#");
 }

@@ -1,6 +1,6 @@
 // Only in a full run.
 /** What must not pass on in a real browser: a user's text to the tab's next user, and a token to an address that is no member's. */
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal } from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { test } from "node:test";
 import type { Locator, Page } from "playwright-core";
@@ -27,6 +27,7 @@ test("a user's text stays hers", { skip: LACKS_BROWSER }, (t) =>
       const put = (value: string): Promise<unknown> => servers.ask(1, "kv/put", { key: btoa("app/colour"), value: btoa(value) });
       await put("green");
       await servers.addUser("ann", "secret", "app/");
+      const linkToKey = `${home}#token=${await tokenOf(servers.cluster)}#keys=payroll`;
       await servers.enableUsers();
       const step = (title: string, body: (page: Page) => Promise<void>): Promise<void> =>
         t.test(title, async () => {
@@ -56,6 +57,19 @@ test("a user's text stays hers", { skip: LACKS_BROWSER }, (t) =>
         await put("red");
         await page.getByText("red", { exact: true }).or(page.getByText("hers")).first().waitFor();
         equal(await page.getByText("hers").count(), 0);
+      });
+
+      await t.test("a link's logout in another tab takes the key's name from the address", async () => {
+        const page = await visit(linkToKey);
+        await using context = page.context();
+        context.setDefaultTimeout(PATIENCE_MS);
+        await page.getByRole("heading", { name: "payroll" }).waitFor();
+        const second = await context.newPage();
+        await second.goto(linkToKey);
+        await button(second, "Log out").click();
+        await logInAsAnn(page);
+        await page.locator("header .state").waitFor();
+        doesNotMatch(page.url() + (await page.content()), /payroll/);
       });
 
       await step("also if she follows the link to another server, and then chooses to stay", async (page) => {
