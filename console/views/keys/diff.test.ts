@@ -68,3 +68,8 @@ test("a summary is the first removed and added lines of the real difference, and
   });
   await fc.assert(property, { numRuns: 1000 });
 });
+
+test("a long line is cut between characters", () => {
+  const [line] = diffLines("", `x${"😀".repeat(300)}y`);
+  equal(line?.text, `x${"😀".repeat(99)} … ${"😀".repeat(99)}y`);
+});

@@ -102,9 +102,9 @@ function aroundDifferences(a: string, b: string, endsAt: number): readonly [stri
   return [without("added"), without("removed")];
 }
 
-/** The start and the end of a text, each `length` long. */
+/** The start and the end of a text, each `length` long, but without half a character. */
 function endsOf(text: string, length: number): string {
-  return text.length <= 2 * length ? text : `${text.slice(0, length)} … ${text.slice(-length)}`;
+  return text.length <= 2 * length ? text : `${text.slice(0, length)} … ${text.slice(-length)}`.replace(/\p{Cs}/gu, "");
 }
 
 /** How many items two sequences share at their start, and how many more at their end. */
