@@ -42,7 +42,7 @@ export function Review(props: StepProps): JSX.Element {
   return (
     // biome-ignore lint/a11y/noStaticElementInteractions: it only hears the keys of its buttons
     <div onKeyDown={onKeyDown}>
-      {step === "conflict" ? <Conflict draft={draft} /> : <p class="strong question">{questionOf(draft)}</p>}
+      {step === "conflict" ? !isMoved(base, newest) && <Conflict draft={draft} /> : <p class="strong question">{questionOf(draft)}</p>}
       <Difference before={base.value} after={value} />
       <Warnings draft={draft} />
       {attempt !== "running" && <Moved draft={draft} newest={newest} />}

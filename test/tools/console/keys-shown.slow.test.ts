@@ -72,6 +72,16 @@ async function differences(scene: Scenes): Promise<void> {
     await becomes(() => page.locator("pre.value").allTextContents(), ["theirs again"]);
   });
 
+  await scene("a conflict no longer tells of a key that has changed again", withVersions("1"), async ({ page, other }) => {
+    await review(page, "mine");
+    await other.delete("k");
+    await page.keyboard.press("Enter");
+    await page.getByText("The key is deleted now.").waitFor();
+    await other.put("k", "theirs");
+    await page.getByText("This key exists already").waitFor();
+    doesNotMatch(await paneText(page), /deleted now|what is stored/);
+  });
+
   await scene("a version behind a compaction is not told as all new", withVersions("1", "2"), async ({ page, other }) => {
     await other.ask("kv/compaction", { revision: await other.put("unrelated") });
     await page.getByText("Older versions are gone").waitFor();
