@@ -11,6 +11,9 @@ import { KeyPane } from "./key-pane.tsx";
 import { NewKey } from "./new-key.tsx";
 import "./keys.css";
 
+// A link to a key may also come from another view.
+addEventListener("hashchange", () => location.hash.startsWith("#keys=") && hideForm());
+
 /** `argument`: the key or folder beside the tree, as text. */
 export function KeysView({ argument }: { readonly argument: string }): JSX.Element {
   const drafts = useDrafts();
@@ -59,8 +62,6 @@ export function KeysView({ argument }: { readonly argument: string }): JSX.Eleme
 }
 
 function showForm(): void {
-  // A link to a key may also come from another view.
-  addEventListener("hashchange", () => location.hash.startsWith("#keys=") && hideForm());
   changeDrafts({ isFormShown: true });
 }
 
