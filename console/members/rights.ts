@@ -7,8 +7,6 @@ export type Rights = {
   /** Whether some key may be changed. */
   readonly mayWriteSome: boolean;
   mayWrite(name: KeyName): boolean;
-  /** Whether some key that begins with `prefix` may be changed. */
-  mayWriteBelow(prefix: KeyName): boolean;
   /** Whether every key that begins with `prefix` may be changed. */
   mayWriteAll(prefix: KeyName): boolean;
 };
@@ -28,7 +26,6 @@ export function useRights(): Rights {
   return {
     mayWriteSome: ranges.length > 0,
     mayWrite: (name) => meets({ from: name, end: `${name}\0` }),
-    mayWriteBelow: (prefix) => meets({ from: prefix, end: `${prefix}${LAST}` }),
     mayWriteAll: (prefix) => covers(ranges, { from: prefix, end: `${prefix}${LAST}` }),
   };
 }

@@ -76,13 +76,13 @@ async function keepsLaterWrites({ page, other }: Scene): Promise<void> {
   await other.put("later/0002", "theirs").then(() => other.delete("later/0002"));
   await button(page, "Bring back …").click();
   await page.getByLabel("Deleted:").selectOption({ index: 1 });
-  await says(page, "2 keys left alone, written since");
+  await says(page, "2 keys left alone, written or deleted since");
   await checkLooks(page);
   await other.put("later/0003", "theirs");
   await other.put("later/0004", "theirs").then(() => other.delete("later/0004"));
   await button(page, "Bring back 298 keys").click();
   await says(page, "Brought back 296 keys.");
-  await says(page, "2 keys left alone, written after the preview");
+  await says(page, "2 keys left alone, written or deleted after the preview");
   const values = await Promise.all([...numbered("later/", 6), "later/0100", "later/lock"].map(other.get));
   deepEqual(values, ["v", "theirs", undefined, "theirs", undefined, "v", "theirs", undefined]);
   equal((await other.ask<{ kvs: { value: string }[] }>("kv/range", { key: binary.key })).kvs[0]?.value, binary.value);
@@ -194,10 +194,11 @@ async function carriesLargeValues({ page, other }: Scene): Promise<void> {
 }
 
 async function offersByRights({ page }: Scene): Promise<void> {
-  await says(page, "You may change only some keys of this folder.");
+  await says(page, "You may not change all keys of this folder.");
   equal(await page.locator(".folder button").count(), 0);
   await page.evaluate('location.hash = "#keys=team%2Fbob%2F"');
   await shows(page, "1 key");
+  await says(page, "You may not change all keys of this folder.");
   equal(await page.locator(".folder button").count(), 0);
   await page.evaluate('location.hash = "#keys=other%2F"');
   await page.getByText("You may not read all keys of this folder.").waitFor();

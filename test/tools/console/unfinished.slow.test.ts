@@ -80,6 +80,52 @@ async function outlivesReload({ page, other }: Scene): Promise<void> {
   await shows(page, "1,000 keys");
 }
 
+async function sparesLaterChanges({ page, other }: Scene): Promise<void> {
+  await halfWay(page);
+  await reload(page);
+  const keys = ["later/0000", "later/0001", "later/0900", "later/0901"] as const;
+  for (const key of keys) {
+    await other.put(key, "theirs");
+  }
+  await other.delete(keys[0]).then(() => other.delete(keys[2]));
+  await button(page, "Go on …").click();
+  await says(page, "4 keys left alone, written or deleted since");
+  await button(page, "Bring back 614 keys").click();
+  await says(page, "Brought back 614 keys.");
+  deepEqual(await Promise.all(keys.map(other.get)), [undefined, "theirs", undefined, "theirs"]);
+}
+
+/** Returns the revision before the first deletion. */
+async function stopsAmidSingles({ page, other }: Scene): Promise<number> {
+  const before = await other.put("beside");
+  for (const key of numbered("singly/", 5)) {
+    await other.delete(key);
+  }
+  const held = await hold(page, 0, 1);
+  await button(page, "Bring back …").click();
+  await page.getByLabel("Deleted:").selectOption({ index: 0 });
+  await button(page, "Bring back 5 keys").click();
+  await held();
+  await reload(page);
+  return before;
+}
+
+async function needsItsFirstDeletion(scene: Scene): Promise<void> {
+  const { page, other } = scene;
+  const before = await stopsAmidSingles(scene);
+  await other.ask("kv/compaction", { revision: before + 2 });
+  await tells(page, /compacted.* synod archive revert/);
+  await becomes(() => button(page, "Go on …").count(), 0);
+}
+
+async function needsNoEarlierHistory(scene: Scene): Promise<void> {
+  const { page, other } = scene;
+  await other.ask("kv/compaction", { revision: await stopsAmidSingles(scene) });
+  await reload(page);
+  await page.locator("header .state").waitFor();
+  await finish(page, 5);
+}
+
 async function endsAtNextLogin({ page, other, servers }: Scene): Promise<void> {
   const goOn = await halfWay(page);
   await page.evaluate(`location.hash = "#token=${await tokenOf(servers.cluster)}"`);
@@ -160,9 +206,12 @@ test("work on a folder", { skip: LACKS_BROWSER }, (t) =>
     await scene("the newest deletion is preselected", folder("new", 5, "deleted"), preselectsNewest);
     await scene("what a quota would refuse is not offered", { ...folder("tight", 30, "deleted"), width: 390 }, needsRoom);
     await scene("after a reload it goes on with the same deletion", { ...folder("again", 1000, "deleted"), width: 390 }, outlivesReload);
+    await scene("going on leaves alone what was written or deleted since", folder("later", 1000, "deleted"), sparesLaterChanges);
     await scene("it does not go on under the next login", folder("link", 1000, "deleted"), endsAtNextLogin);
     await scene("a failure is told in another view too", folder("away", 1000, "deleted"), failsOutOfSight);
     await scene("after a compaction it is not offered", folder("past", 1000, "deleted"), isCompacted);
+    await scene("nor if the first of single deletions is compacted", folder("singly", 5, "full"), needsItsFirstDeletion);
+    await scene("a compaction just before the deletion does no harm", folder("singly", 5, "full"), needsNoEarlierHistory);
     await scene("a deletion without an answer is told", folder("doomed", 300, "full"), deletesUnanswered);
     const hers = folder("ann/hers", 1000, "deleted");
     const before = async (other: Scene["other"], servers: Scene["servers"]): Promise<void> => {

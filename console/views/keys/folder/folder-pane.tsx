@@ -41,7 +41,7 @@ export function FolderPane({ prefix }: { readonly prefix: KeyName }): JSX.Elemen
   const subject = state?.kind;
   const { value, error } = usePoll<RangeResponse>(paceOf, (signal) => members.read(KV.method.range, count, { signal }), subject);
   const room = usePoll(POLL_EVERY_MS_MIN, (signal) => members.read(Quotas.method.list, { prefix: span.key }, { signal }), subject).value;
-  const { mayWriteAll, mayWriteBelow } = useRights();
+  const { mayWriteAll } = useRights();
   const compacted = useCompacted();
   const stopped = job !== undefined && canGoOn(job, compacted) ? job.deletion : undefined;
   const own = state?.kind === "deleted" && state.keys > 0 ? ({ kind: "at-once", revision: state.revision } as const) : undefined;
@@ -64,7 +64,7 @@ export function FolderPane({ prefix }: { readonly prefix: KeyName }): JSX.Elemen
       <Room quotas={room?.quotas ?? []} />
       <Old error={error} />
       {!mayWriteAll(prefix) ? (
-        mayWriteBelow(prefix) && <p class="small soft">You may change only some keys of this folder.</p>
+        members.identity.isLimited && <p class="small soft">You may not change all keys of this folder.</p>
       ) : (
         <div class="row actions">
           {state?.kind === "running" ? (

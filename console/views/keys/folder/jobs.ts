@@ -24,19 +24,22 @@ export type State =
   | { readonly kind: "restored"; readonly outcomes: ReadonlyMap<Step, Outcome> }
   | FolderOutcome;
 
+/** `revisionFirst` is earlier than `revision` if the keys were deleted one by one. */
+export type DeletionNote = Pick<PastDeletion, "kind" | "revision"> & { readonly revisionFirst: number };
+
 export type Task = {
   /** `ROOT` if the page was reloaded while the job's user was logged out. */
   readonly prefix: KeyName;
   readonly keys: number;
   /** What is brought back. Without it, the keys are deleted. */
-  readonly deletion?: Pick<PastDeletion, "kind" | "revision">;
+  readonly deletion?: DeletionNote;
   /** `onDone` takes the number of keys that are done. */
   readonly work: (port: PagePort, stop: AbortSignal, onDone: (keys: number) => void) => Promise<State>;
 };
 
 export type Job = Omit<Task, "work"> & { readonly user: string; done: number; state: State };
 
-let jobs: readonly Job[] = JSON.parse(sessionStorage.getItem(ITEM) ?? "[]");
+let jobs: readonly Job[] = JSON.parse(sessionStorage.getItem(ITEM) || "[]");
 const redraws = new Set<(jobs: readonly Job[]) => void>();
 
 /** The jobs that the page's user may know of. */
@@ -58,7 +61,7 @@ export function saveJobs(): void {
     prefix: job.user === user && token !== "" ? job.prefix : ROOT,
     state: { kind: "stopped" },
   }));
-  sessionStorage.setItem(ITEM, JSON.stringify(stored));
+  sessionStorage.setItem(ITEM, stored.length === 0 ? "" : JSON.stringify(stored));
   for (const redraw of redraws) {
     redraw([...jobs]);
   }
@@ -70,7 +73,7 @@ export function isUnfinished({ state }: Job): boolean {
 
 /** Whether the history still has the values from before the job's deletion. */
 export function canGoOn({ state, deletion }: Job, compacted: number): boolean {
-  return state.kind === "stopped" && deletion !== undefined && deletion.revision - 1 > compacted;
+  return state.kind === "stopped" && deletion !== undefined && deletion.revisionFirst - 1 > compacted;
 }
 
 export function dropJobs(isDropped: (job: Job) => boolean): void {

@@ -14,7 +14,7 @@ import { counted, countText } from "../../../parts/format.ts";
 import type { KeyName } from "../../../parts/key-name.ts";
 import { Old } from "../../../parts/old.tsx";
 import { Question } from "../../../parts/question.tsx";
-import { dropJobs, runJob, type Task } from "./jobs.ts";
+import { type DeletionNote, dropJobs, runJob, type Task } from "./jobs.ts";
 import { PagePort } from "./page-port.ts";
 import { KeyList } from "./result.tsx";
 import { shortageOf } from "./room.tsx";
@@ -45,7 +45,7 @@ export function DeletePreview({ prefix, span, onClose }: Props): JSX.Element {
 }
 
 /** Without `wanted`, the newest deletion is preselected. With it, newer ones are left out. The history tells what is still missing. */
-type RestoreProps = Props & { readonly wanted: Task["deletion"]; readonly quotas: readonly PrefixQuota[] };
+type RestoreProps = Props & { readonly wanted: Omit<DeletionNote, "revisionFirst"> | undefined; readonly quotas: readonly PrefixQuota[] };
 
 export function RestorePreview({ prefix, span, wanted, quotas, onClose }: RestoreProps): JSX.Element {
   const members = useMembers();
@@ -71,8 +71,7 @@ export function RestorePreview({ prefix, span, wanted, quotas, onClose }: Restor
   const obstacle = useCompacted() > revision ? "The history was compacted after this preview." : shortageOf(steps, quotas);
   const label = `Bring back ${counted(steps.length, "key")}`;
   const work = restoring(span, revision, steps);
-  const act = () =>
-    deletion && runJob(members, { prefix, keys: steps.length, deletion: { kind: deletion.kind, revision: deletion.revision }, work });
+  const act = () => deletion && runJob(members, { prefix, keys: steps.length, deletion: noteOf(deletion), work });
   const isRead = past !== undefined && (deletion === undefined || plan !== undefined);
   const title = !isRead ? "Reading …" : steps.length > 0 ? `${label}?` : "Nothing to bring back.";
   return (
@@ -92,12 +91,16 @@ export function RestorePreview({ prefix, span, wanted, quotas, onClose }: Restor
         </label>
       )}
       <KeyList items={steps} />
-      <KeyList items={plan?.later ?? []} title="left alone, written since" />
+      <KeyList items={plan?.later ?? []} title="left alone, written or deleted since" />
       <KeyList items={plan?.leased ?? []} title="left alone, with a lease then or now" />
       {steps.length > 0 && obstacle && <p class="note hot">{obstacle}</p>}
       <Old error={error ?? planned.error} />
     </Question>
   );
+}
+
+function noteOf({ kind, revision, pairs }: PastDeletion): DeletionNote {
+  return { kind, revision, revisionFirst: pairs.reduce((first, { deletedAt }) => Math.min(first, deletedAt), revision) };
 }
 
 function deletionText({ kind, pairs, revision }: PastDeletion): string {

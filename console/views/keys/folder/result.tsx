@@ -46,7 +46,7 @@ function Restored({ outcomes }: { readonly outcomes: ReadonlyMap<Step, Outcome> 
   return (
     <div class="note">
       <p>Brought back {counted(stepsWith("reverted").length, "key")}.</p>
-      <KeyList items={stepsWith("conflict")} title="left alone, written after the preview" />
+      <KeyList items={stepsWith("conflict")} title="left alone, written or deleted after the preview" />
       <KeyList items={stepsWith("too-large")} title="left out, too large for a request" />
     </div>
   );
