@@ -138,7 +138,7 @@ async function measureWide(): Promise<void> {
   console.log(await run("bench/wide/main.ts", flags.trial ? ["--trial"] : flags.write ? ["--write"] : []));
 }
 
-/** Each scenario saves its own output, which the page links. Patroni mostly waits, so it runs on both stores at the same time. */
+/** Each scenario saves its own output, which bench/results/README.md links. Patroni mostly waits, so it runs on both stores at the same time. */
 async function playScenarios(): Promise<void> {
   const all: Played[] = [];
   for (const name of ["Kubernetes", "Patroni"]) {
@@ -147,6 +147,9 @@ async function playScenarios(): Promise<void> {
       run(`test/tools/real/${script}.ts`, [`--store=${store}`, ...(flags.write ? ["--write"] : [])]);
     const [ours, theirs] = name === "Patroni" ? await bothOf(on("synod"), on("etcd")) : [await on("synod"), await on("etcd")];
     all.push({ name, synod: ours, etcd: theirs });
+  }
+  for (const store of ["synod", "etcd"]) {
+    console.log(await run("test/tools/real/flood.ts", [`--store=${store}`, ...(flags.write ? ["--write"] : [])]));
   }
   console.log(`${scenarioTable(all)}\n`);
 }
