@@ -27,9 +27,15 @@ async function proxyTo(address: string) {
       return;
     }
     const call = upstream.request(request.headers).on("error", () => response.destroy());
-    call.on("response", (headers) => response.writeHead(200, Object.fromEntries(Object.entries(headers).slice(1))));
+    call.on("response", (headers) => {
+      if (headers["grpc-status"] === undefined) {
+        call.pipe(response.writeHead(200, Object.fromEntries(Object.entries(headers).slice(1))));
+      } else {
+        response.stream.respond(headers, { endStream: true }); // a refusal is one frame
+      }
+    });
     call.on("trailers", (trailers) => response.addTrailers(trailers));
-    request.pipe(call).pipe(response);
+    request.pipe(call);
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   return {
