@@ -9,6 +9,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import { argv } from "node:process";
+import { createInterface } from "node:readline";
 import { pathToFileURL } from "node:url";
 import { bundle, readHarmfulBugs, testFileOf } from "./plant.js";
 
@@ -165,13 +166,14 @@ async function huntByTest(bug, test, isShort) {
     stdio: ["ignore", "pipe", "ignore"],
     timeout: HUNT_MS_MAX,
   });
-  const chunks = await child.stdout.toArray();
-  const failed = /^ *not ok \d+ - (.*)$/m.exec(Buffer.concat(chunks).toString())?.[1];
-  if (failed === undefined) {
-    return null;
+  for await (const line of createInterface({ input: child.stdout })) {
+    const failed = /^ *not ok \d+ - (.*)$/.exec(line)?.[1];
+    if (failed !== undefined) {
+      child.kill(); // the bug may make a later test hang
+      return { by: `test ${test}: ${failed}`, seed: 0, schedule: "swarm" };
+    }
   }
-
-  return { by: `test ${test}: ${failed}`, seed: 0, schedule: "swarm" };
+  return null;
 }
 
 const controls = new Map();
