@@ -46,8 +46,8 @@ if (process.argv[2] === "story") {
 }
 
 await withConsole({ size: 5 }, async ({ cluster, open }) => {
+  const page = await open({ height: 820 }); // first, because a browser's start would stall the writes
   cluster.load({ writers: 8, name: "shop", paceMs: 5 });
-  const page = await open({ height: 820 });
   await pause(BEFORE_MS);
   const index = await cluster.awaitCoordinator();
   await cluster.server(index).kill();
