@@ -13,8 +13,7 @@ type Acting = { readonly isOld: boolean; readonly onFault: (fault: Fault) => voi
 
 export function Servers({ now, ...acting }: Acting & { readonly now: ProgressResponse }): JSX.Element {
   const all = targetsOf(useCluster()?.rows ?? [], now.servers);
-  const { targets } = all;
-  const started = targets.flatMap(({ server }) => server ?? []);
+  const { targets, started } = all;
   const isPossible = started.some((server) => choicesOf(server, started).some(({ isOn }) => isOn));
   const undo: Choice = { kind: "undo", servers: [], label: "Undo everything", isPossible };
   return (
@@ -46,7 +45,6 @@ function partOfTarget({ row, server, coordinates }: Target, { targets }: Targets
 
 function Row({ target, all, ...acting }: Acting & { readonly target: Target; readonly all: Targets }): JSX.Element {
   const { row, server } = target;
-  const started = all.targets.flatMap((one) => one.server ?? []);
   const current = acting.isOld ? undefined : server;
   const part = partOfTarget({ ...target, server: current }, all);
   const lacksVote = all.view?.voters.some(({ replicaId }) => Number(replicaId) === row.replicaId) === false;
@@ -66,7 +64,7 @@ function Row({ target, all, ...acting }: Acting & { readonly target: Target; rea
           <code>synod up</code> did not start it, and cannot break it.
         </span>
       ) : (
-        choicesOf(server, started).map((choice, index) => (
+        choicesOf(server, all.started).map((choice, index) => (
           <Button key={index} name={`${choice.label}: server ${row.replicaId}`} {...{ choice, ...acting }} />
         ))
       )}

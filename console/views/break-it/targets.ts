@@ -11,8 +11,13 @@ export type Target = {
   readonly coordinates: boolean;
 };
 
-/** `view`: the status that knows the voters best; undefined if no server answers. */
-export type Targets = { readonly targets: readonly Target[]; readonly view: StatusResponse | undefined };
+export type Targets = {
+  readonly targets: readonly Target[];
+  /** The members that `synod up` started. */
+  readonly started: readonly TrialServer[];
+  /** The status that knows the voters best; undefined if no server answers. */
+  readonly view: StatusResponse | undefined;
+};
 
 export function targetsOf(rows: readonly ServerRow[], servers: readonly TrialServer[]): Targets {
   const serverOf = (row: ServerRow): TrialServer | undefined => servers.find(({ replicaId }) => replicaId === row.replicaId);
@@ -26,7 +31,7 @@ export function targetsOf(rows: readonly ServerRow[], servers: readonly TrialSer
   const targets = rows
     .filter(({ replicaId }) => replicaId !== 0)
     .map((row): Target => ({ row, server: serverOf(row), coordinates: coordinator !== undefined && row.status === coordinator }));
-  return { targets, view: coordinator ?? newest(statuses) };
+  return { targets, started: targets.flatMap(({ server }) => server ?? []), view: coordinator ?? newest(statuses) };
 }
 
 function isStopped(server: TrialServer | undefined): boolean {
