@@ -142,16 +142,18 @@ async function measureWide(): Promise<void> {
 async function playScenarios(): Promise<void> {
   const all: Played[] = [];
   for (const name of ["Kubernetes", "Patroni"]) {
-    const script = name.toLowerCase();
-    const on = (store: string): Promise<string> =>
-      run(`test/tools/real/${script}.ts`, [`--store=${store}`, ...(flags.write ? ["--write"] : [])]);
+    const on = (store: string): Promise<string> => play(name.toLowerCase(), store);
     const [ours, theirs] = name === "Patroni" ? await bothOf(on("synod"), on("etcd")) : [await on("synod"), await on("etcd")];
     all.push({ name, synod: ours, etcd: theirs });
   }
   for (const store of ["synod", "etcd"]) {
-    console.log(await run("test/tools/real/flood.ts", [`--store=${store}`, ...(flags.write ? ["--write"] : [])]));
+    console.log(await play("flood", store));
   }
   console.log(`${scenarioTable(all)}\n`);
+}
+
+function play(scenario: string, store: string): Promise<string> {
+  return run(`test/tools/real/${scenario}.ts`, [`--store=${store}`, ...(flags.write ? ["--write"] : [])]);
 }
 
 /** Waits for both even if one fails, so that the other does not run into the next part. */
